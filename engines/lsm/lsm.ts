@@ -63,6 +63,7 @@ import {
   loadLsmModules,
   readLsmSettings,
 } from "./settings.ts";
+import { SyncAhead, wantsSyncAhead } from "./sync-ahead.ts";
 import { tableName } from "./table-file.ts";
 import { Tree } from "./tree.ts";
 import { valueFileName } from "./value-file.ts";
@@ -85,7 +86,9 @@ export const lsmModule: EngineModule = {
     const lock = claimFolder(fileSystem, dir, LSM_IDENTITY, errorIfMissing);
     // A worker thread can only use the real file system.
     const isInline = options.background === "inline" || fileSystem !== nodeFileSystem;
-    const background = isInline ? new InlineBackground(fileSystem) : new WorkerBackground();
+    const background = isInline
+      ? new InlineBackground(fileSystem)
+      : new WorkerBackground(options.backgroundPriority);
     try {
       return new Lsm(options, settings, lock, background);
     } catch (error) {
@@ -117,6 +120,7 @@ class Lsm implements Engine {
   readonly #background: Background;
   /** Whether the background was told that a flush comes. */
   #isPrepared = false;
+  readonly #ahead: SyncAhead;
   readonly #compactor: Compactor;
   readonly #pressure: BackPressure;
   readonly #counters: LsmCounters = { userBytesWritten: 0, userBytesRead: 0, scanBytesRead: 0 };
@@ -143,6 +147,11 @@ class Lsm implements Engine {
     const nextEvent = (): number => ++events;
     this.#pressure = new BackPressure(options, nextEvent, settings.policy.runs);
     this.#tree = new Tree(options, settings);
+    this.#ahead = new SyncAhead(
+      (path) => options.fileSystem.openSync(path, "write"),
+      (error) => this.#tree.writer.stop(error),
+    );
+    this.#syncAheadOfSeal();
     this.#first = new FirstRecord(this.#tree, this.#counters, () => this.#assertOpen());
     this.#compactor = new Compactor({
       options,
@@ -309,6 +318,7 @@ class Lsm implements Engine {
     try {
       await this.#compactor.close();
       this.#pressure.refuse(this.#closedError());
+      await this.#ahead.settled();
       await writer.end();
     } catch (error) {
       writer.stop(error as EngineError);
@@ -328,6 +338,8 @@ class Lsm implements Engine {
 
   #hasRoom(length: number): boolean {
     if (this.#tree.hasRoom(length)) {
+      const { endOffset } = this.#tree.writer;
+      if (endOffset >= this.#ahead.dueOffset) this.#ahead.start(endOffset);
       if (!this.#isPrepared && this.#tree.isNearlyFull) {
         this.#isPrepared = true;
         this.#background.prepare();
@@ -341,8 +353,16 @@ class Lsm implements Engine {
 
   #roll(length: number): void {
     this.#tree.roll(length);
+    this.#syncAheadOfSeal();
     this.#measure();
     this.#compactor.kick();
+  }
+
+  /** Not with inline work, whose steps depend only on the calls. */
+  #syncAheadOfSeal(): void {
+    if (this.#background instanceof InlineBackground || !wantsSyncAhead(this.#options)) return;
+    const { log, image } = this.#tree.active;
+    this.#ahead.enter(log.file.path, image.capacityBytes);
   }
 
   /** Has deletes compacted that reads keep skipping; those of the memtable are flushed first. */

@@ -1,0 +1,97 @@
+// Goal: a log is synced in the background before it is full, no writer waits for that, and a
+// failure ends all writes. Method: a real store, in which the test ends the syncs of each further
+// descriptor of a log.
+
+import path from "node:path";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import type { Engine, EngineOptions } from "../../../engines/engine.ts";
+import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
+import { bytes, inTempDir } from "../support/stores.ts";
+import { openTiny } from "./tiny-levels.ts";
+
+const MIB = 1024 * 1024;
+/** A record has a little less than a sixteenth of a MiB. */
+const VALUE = new Uint8Array(MIB / 16 - 64);
+
+interface Watched {
+  readonly engine: Engine;
+  readonly syncs: readonly (PromiseWithResolvers<void> & { readonly log: string })[];
+  write(mib: number): Promise<void>;
+}
+
+async function withStore(
+  options: Partial<EngineOptions>,
+  use: (watched: Watched) => Promise<void>,
+): Promise<void> {
+  const syncs: Watched["syncs"][number][] = [];
+  const open = nodeFileSystem.openSync.bind(nodeFileSystem);
+  vi.spyOn(nodeFileSystem, "openSync").mockImplementation((name, mode) => {
+    const file = open(name, mode);
+    if (mode !== "write" || !name.endsWith(".log")) return file;
+    file.sync = () => {
+      syncs.push({ ...Promise.withResolvers<void>(), log: name });
+      return syncs.at(-1)!.promise;
+    };
+    return file;
+  });
+  await inTempDir(async (dir) => {
+    const engine = await openTiny(nodeFileSystem, {
+      ...{ dir: path.join(dir, "store"), background: "worker", writeGrouping: "tick" },
+      ...{ cacheBytes: 16 * MIB, settings: { memtableBytes: 4 * MIB }, ...options },
+    });
+    const write = async (mib: number): Promise<void> => {
+      for (let i = 0; i < 16 * mib; i++) await engine.put(bytes(`key ${i}`), VALUE);
+    };
+    try {
+      await use({ engine, syncs, write });
+    } finally {
+      for (const { resolve } of syncs) resolve();
+      await engine.close().catch(() => {});
+    }
+  });
+}
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+describe("the sync ahead of a full log", () => {
+  it("begins at half of each log, and again at half of the rest", async () => {
+    await withStore({}, async ({ syncs, write }) => {
+      const counts: number[] = [];
+      for (const mib of [1.75, 0.5, 0.5, 0.5, 2, 1.25]) {
+        await write(mib);
+        counts.push(syncs.length);
+        syncs.at(-1)?.resolve();
+        await turn();
+      }
+      expect(counts).toEqual([0, 1, 1, 2, 2, 3]);
+      expect(syncs[2]!.log).not.toBe(syncs[0]!.log);
+    });
+  });
+
+  it("holds no writer back, and runs alone", async () => {
+    await withStore({}, async ({ syncs, write }) => {
+      await write(7);
+      expect(syncs).toHaveLength(1);
+    });
+  });
+
+  it("ends all writes when it fails", async () => {
+    await withStore({}, async ({ engine, syncs, write }) => {
+      await write(2.25);
+      syncs[0]!.reject(Object.assign(new Error("the device failed"), { code: "EIO" }));
+      await turn();
+      await expect(write(1)).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
+      await expect(engine.close()).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
+    });
+  });
+
+  const others = [{ scratch: true }, { durability: "group" }, { background: "inline" }] as const;
+  it.each(others)("is left out with %o", async (options) => {
+    await withStore(options, async ({ syncs, write }) => {
+      await write(3);
+      expect(syncs).toEqual([]);
+    });
+  });
+});
