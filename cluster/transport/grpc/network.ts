@@ -3,7 +3,8 @@
 //
 // Steps:
 //  1. `send` queues a datagram for its receiver. The datagrams of one turn of the event loop leave
-//     in the next turn, in one frame per receiver.
+//     in the next turn, in one frame per receiver. Under load they wait while each further turn
+//     adds more, for a few turns: a frame costs both ends as much as many datagrams.
 //  2. A process that has something to send and no stream opens one (handshake.ts).
 //  3. If both open one at the same time, the stream of the lower name stays. The other one is
 //     closed by the process that opened it, and its datagrams still arrive.
@@ -25,6 +26,9 @@ import { Peer } from "./peer.ts";
 
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 2000;
+/** Fewer datagrams are no sign of load, and more fill their frames well enough. */
+const GATHERED = { min: 4, max: 128 };
+const GATHER_TURNS_MAX = 3;
 
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
@@ -49,6 +53,10 @@ export class GrpcNetwork implements NodeNetwork {
   readonly #links = new Set<Link>();
   /** Peers with datagrams to send in the next turn. */
   #due: Peer[] = [];
+  /** The datagrams since the last flush: now, and when the last turn of waiting began. */
+  #gathered = 0;
+  #gatheredBefore = 0;
+  #gatherTurns = 0;
   #handler: Handler = () => {};
   #isClosed = false;
 
@@ -91,9 +99,10 @@ export class GrpcNetwork implements NodeNetwork {
     const peer = this.#peers.get(to) ?? this.#newPeer(to);
     if (peer.link === undefined && !peer.isDialled && !this.#dial(peer, to)) return;
     peer.push(datagram);
+    this.#gathered++;
     if (peer.isDue) return;
     peer.isDue = true;
-    if (this.#due.push(peer) === 1) this.#parts.turns.nextTurn(this.#flush);
+    if (this.#due.push(peer) === 1) this.#parts.turns.nextTurn(this.#gather);
   }
 
   /** Adds addresses of nodes that are not connected yet. */
@@ -119,14 +128,30 @@ export class GrpcNetwork implements NodeNetwork {
     for (const link of this.#links) link.end();
   }
 
-  readonly #flush = (): void => {
+  /** Does step 1. A turn does not wait for input, so an idle process loses microseconds. */
+  readonly #gather = (): void => {
+    const count = this.#gathered;
+    const isGrowing = count >= GATHERED.min && count > this.#gatheredBefore;
+    if (!isGrowing || count >= GATHERED.max || this.#gatherTurns === GATHER_TURNS_MAX) {
+      this.#flush();
+      return;
+    }
+    this.#gatheredBefore = count;
+    this.#gatherTurns++;
+    this.#parts.turns.nextTurn(this.#gather);
+  };
+
+  #flush(): void {
+    this.#gathered = 0;
+    this.#gatheredBefore = 0;
+    this.#gatherTurns = 0;
     const due = this.#due;
     this.#due = [];
     for (const peer of due) {
       peer.isDue = false;
       peer.flush();
     }
-  };
+  }
 
   #newPeer(node: NodeId): Peer {
     const peer = new Peer();

@@ -6,6 +6,7 @@ import { systemTimer } from "../../../../bench/measure/timer.ts";
 import type { NodeTimers } from "../../../../cluster/runtime.ts";
 import { Access } from "../../../../cluster/transport/grpc/access.ts";
 import { dialWith } from "../../../../cluster/transport/grpc/dial.ts";
+import { Link } from "../../../../cluster/transport/grpc/link.ts";
 import { GrpcNetwork } from "../../../../cluster/transport/grpc/network.ts";
 import { GrpcServer } from "../../../../cluster/transport/grpc/server.ts";
 import { Kind } from "../../../../cluster/wire/message.ts";
@@ -77,6 +78,7 @@ function say({ network }: End, to: string, text: string): void {
 afterEach(() => {
   for (const end of ends.splice(0)) end.close();
   vi.unstubAllEnvs();
+  vi.restoreAllMocks();
 });
 
 describe("nodes on gRPC streams", () => {
@@ -91,6 +93,24 @@ describe("nodes on gRPC streams", () => {
     }
     expect(await heard[0]).toEqual(texts.map((text) => `b ${text}`));
     expect(await heard[1]).toEqual(texts.map((text) => `a ${text}`));
+  });
+
+  test.each([
+    { what: "a few datagrams", perTurn: [3, 3], frames: [3, 3] },
+    { what: "datagrams that keep coming", perTurn: [4, 1, 1, 1, 1], frames: [7, 1] },
+    { what: "datagrams that pause", perTurn: [4, 1, 0, 1], frames: [5, 1] },
+    { what: "many datagrams", perTurn: [100, 28, 1], frames: [128, 1] },
+  ])("put $what into frames of $frames", async ({ perTurn, frames }) => {
+    const [a, b] = [await open("a"), await open("b")];
+    await a.network.meet(b.address);
+    const send = vi.spyOn(Link.prototype, "send");
+    const due: (() => void)[] = [];
+    vi.spyOn(systemTimer, "nextTurn").mockImplementation((callback) => void due.push(callback));
+    for (const count of perTurn) {
+      for (let i = 0; i < count; i++) say(a, "b", "hello");
+      for (const callback of due.splice(0)) callback();
+    }
+    expect(send.mock.calls.map(([datagrams]) => datagrams.length)).toEqual(frames);
   });
 
   test("move more than the window, and a datagram that is larger than it", async () => {
