@@ -7,6 +7,8 @@
 //  I1. A write that has replaced another one has the past of that one in its own.
 //  I2. All writes are tracked that a read may find without being stale, among them the newest.
 
+import { getUint32 } from "../../cluster/wire/bytes.ts";
+
 /** Writes by their `order`: the first and the last of each row without a gap, ascending. */
 type Orders = readonly number[];
 
@@ -195,9 +197,8 @@ export function stamped(value: Uint8Array, number: number): Uint8Array {
 /** The number of the write; 0 for a value from before the run. */
 function stampOf(value: Uint8Array): number {
   if (value.length < STAMP_BYTES) return 0;
-  const at = value.byteOffset + value.length - STAMP_BYTES;
-  const view = new DataView(value.buffer, at, STAMP_BYTES);
-  return view.getUint32(0) === MARK ? view.getUint32(4) : 0;
+  const at = value.length - STAMP_BYTES;
+  return getUint32(value, at) === MARK ? getUint32(value, at + 4) : 0;
 }
 
 /** Values of earlier runs, and without a number, are of no write that we know. */

@@ -171,6 +171,11 @@ export class ConcurrencyLimit {
     return this.#open >= this.#max;
   }
 
+  /** Otherwise `answered` changes nothing, and its caller need not read the clock. */
+  get isHalfUsed(): boolean {
+    return 2 * this.#open >= this.#max;
+  }
+
   /** Counts an open request; `leave` must follow once. */
   enter(): void {
     this.#open++;
@@ -183,7 +188,7 @@ export class ConcurrencyLimit {
 
   /** The node completed a request that was sent at `sentMs`. */
   answered(sentMs: number, nowMs: number): void {
-    if (2 * this.#open < this.#max || sentMs < this.#changedMs) return;
+    if (!this.isHalfUsed || sentMs < this.#changedMs) return;
     if (nowMs >= this.#changedMs + GROWTH_EVERY_MS) this.#change(this.#max * GROWTH, nowMs);
   }
 

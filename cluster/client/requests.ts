@@ -224,8 +224,8 @@ export class ClientRequests {
     const { kind } = request.message;
     const isMany = kind === Kind.getMany || kind === Kind.scan;
     if (isMany !== (answer.kind === Kind.manyAnswer)) return;
-    if (from === request.node) {
-      request.limit?.answered(request.sentMs, this.#runtime.clock.nowMs());
+    if (from === request.node && request.limit?.isHalfUsed) {
+      request.limit.answered(request.sentMs, this.#runtime.clock.nowMs());
     }
     this.#end(request);
     request.resolve(request.resultOf(answer, request.attempts, from) as never);

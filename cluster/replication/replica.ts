@@ -440,6 +440,9 @@ function isDeleted(policy: ConflictPolicy, versions: Uint8Array): boolean {
 
 const SEED = 0n;
 const DIGEST_BITS = 53;
+const HIGH_MASK = 2 ** (DIGEST_BITS - 32) - 1;
+/** Cuts the hash to a number without another BigInt. */
+const hashBytes = new DataView(new ArrayBuffer(8));
 
 /**
  * Returns the digest of versions, which a read compares instead of them: 0 when nothing is stored,
@@ -450,5 +453,6 @@ const DIGEST_BITS = 53;
  */
 export function digestOf(versions: Uint8Array | undefined): number {
   if (versions === undefined) return 0;
-  return Number(BigInt.asUintN(DIGEST_BITS, hash64(versions, SEED))) || 1;
+  hashBytes.setBigInt64(0, hash64(versions, SEED));
+  return (hashBytes.getUint32(0) & HIGH_MASK) * 2 ** 32 + hashBytes.getUint32(4) || 1;
 }

@@ -38,6 +38,11 @@ export function turnOf(number: number): number {
   return Math.floor(number / SLOTS);
 }
 
+/** `&` is exact for all safe integers, and `%` of one beyond 32 bits is a call into C. */
+function slotOf(number: number): number {
+  return number & (SLOTS - 1);
+}
+
 export class SlotTable<T> {
   /** The number that occupies each slot, or 0, and the value of that number. */
   readonly #numbers: number[] = [];
@@ -72,19 +77,19 @@ export class SlotTable<T> {
 
   /** Sets the value of a reserved number. */
   set(number: number, value: T): void {
-    const slot = number % SLOTS;
+    const slot = slotOf(number);
     assert(this.#numbers[slot] === number, "I2: the number is open");
     this.#values[slot] = value;
   }
 
   get(number: number): T | undefined {
-    const slot = number % SLOTS;
+    const slot = slotOf(number);
     return this.#numbers[slot] === number ? this.#values[slot] : undefined;
   }
 
   /** Closes a number. Returns whether it was open. */
   delete(number: number): boolean {
-    const slot = number % SLOTS;
+    const slot = slotOf(number);
     if (this.#numbers[slot] !== number) return false;
     this.#numbers[slot] = 0;
     this.#values[slot] = undefined;

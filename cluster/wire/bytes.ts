@@ -120,10 +120,14 @@ export class ByteReader {
 const SLAB_BYTES = 16_384;
 /** Up to this length a copying loop is faster than creating the view that `set` needs. */
 const COPY_LOOP_MAX = 64;
+/** The same for a whole array, which needs no view. */
+const WHOLE_LOOP_MAX = 16;
 
 /** Writes runs of bytes: `begin` starts one, and `take` returns it. */
 export class ByteWriter {
   bytes = new Uint8Array(SLAB_BYTES);
+  /** Of `bytes`. A view is made faster from it than by `subarray`. */
+  #buffer = this.bytes.buffer;
   /** The position where the run begins. */
   start = 0;
   at = 0;
@@ -132,6 +136,7 @@ export class ByteWriter {
   begin(bytesMax: number): void {
     if (bytesMax > this.bytes.length - this.start) {
       this.bytes = new Uint8Array(Math.max(SLAB_BYTES, bytesMax));
+      this.#buffer = this.bytes.buffer;
       this.start = 0;
     }
     this.at = this.start;
@@ -142,7 +147,8 @@ export class ByteWriter {
     let { at } = this;
     let rest = value;
     if (value >= LOW_BOUND) {
-      const low = value % LOW_BOUND;
+      // `&` is exact for all safe integers, and `%` of one beyond 32 bits is a call into C.
+      const low = value & (LOW_BOUND - 1);
       rest = (value - low) / LOW_BOUND;
       bytes[at] = low | 128;
       bytes[at + 1] = (low >>> 7) | 128;
@@ -170,15 +176,15 @@ export class ByteWriter {
   copy(source: Uint8Array, start: number, end: number): void {
     const { bytes } = this;
     let { at } = this;
-    if (end - start > COPY_LOOP_MAX) {
-      bytes.set(start === 0 && end === source.length ? source : source.subarray(start, end), at);
-    } else for (let i = start; i < end; i++) bytes[at++] = source[i]!;
+    if (end - start === source.length && end > WHOLE_LOOP_MAX) bytes.set(source, at);
+    else if (end - start > COPY_LOOP_MAX) bytes.set(source.subarray(start, end), at);
+    else for (let i = start; i < end; i++) bytes[at++] = source[i]!;
     this.at += end - start;
   }
 
   /** Returns the run, whose bytes never change again. Small runs share memory with others. */
   take(): Uint8Array {
-    const taken = this.bytes.subarray(this.start, this.at);
+    const taken = new Uint8Array(this.#buffer, this.start, this.at - this.start);
     this.start = this.at;
     return taken;
   }

@@ -220,8 +220,9 @@ export function decodeFrame(
   take: (datagram: Uint8Array, sentMs: number) => void,
 ): FrameParts {
   // Views of a plain array are cheaper than those of the Buffer that gRPC passes.
-  const bytes = new Uint8Array(frame.buffer, frame.byteOffset, frame.length);
-  const reader = { bytes, at: 0 };
+  const { buffer, byteOffset } = frame;
+  const bytes = new Uint8Array(buffer, byteOffset, frame.length);
+  const reader = { bytes, buffer, byteOffset, at: 0 };
   let datagramBytes = 0;
   let credit = 0;
   let sentMs = 0;
@@ -248,6 +249,9 @@ export function decodeFrame(
 
 interface Reader {
   readonly bytes: Uint8Array;
+  /** Those of `bytes`. A view is made faster from them than by `subarray`. */
+  readonly buffer: ArrayBufferLike;
+  readonly byteOffset: number;
   at: number;
 }
 
@@ -255,7 +259,7 @@ function readBytes(reader: Reader): Uint8Array {
   const length = readVarint(reader);
   const end = reader.at + length;
   if (end > reader.bytes.length) throw messageError(reader.at, "a frame that ends too early");
-  const part = reader.bytes.subarray(reader.at, end);
+  const part = new Uint8Array(reader.buffer, reader.byteOffset + reader.at, length);
   reader.at = end;
   return part;
 }
