@@ -1,17 +1,18 @@
 // Measures clusters of three processes on this machine: with streams between nodes and with one
-// call per request, on two engines, with large values, at half of the highest rate, and with ten
-// times the possible load. For comparison it measures a bare exchange of the same messages, and
-// durable writes in etcd if it is installed.
+// call per request, on two engines, with large values, at half of the highest rate, at an even
+// rate while stores flush and compact, and with ten times the possible load. For comparison it
+// measures a bare exchange of the same messages, and durable writes in etcd if it is installed.
 //
-// `npm run -s cluster:report` takes 15 minutes on an otherwise idle machine. Parts can be chosen:
-// `npm run -s cluster:report -- engines share values neighbours overload durable`.
+// `npm run -s cluster:report` takes 17 minutes on an otherwise idle machine. Parts can be chosen:
+// `npm run -s cluster:report -- engines share even values neighbours overload durable`.
 
 import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { offerHugePages } from "../bench/huge-pages.ts";
+import { systemTimer } from "../bench/measure/timer.ts";
 import { measureBare } from "./bare-cluster.ts";
 import { hasEtcd, measureEtcd } from "./etcd.ts";
 import { outputOf, ringbench } from "./ringbench-process.ts";
@@ -32,7 +33,8 @@ type Properties = Readonly<Record<string, string | number>>;
 interface Row {
   readonly opsPerSec: number;
   readonly errors: number;
-  readonly latencyNs: { readonly p50: number; readonly p99: number };
+  /** With a target rate, from the time at which an operation was due. */
+  readonly latencyNs: Readonly<Record<"p50" | "p99" | "p999" | "max", number>>;
   readonly operations: number;
   readonly notes: readonly string[];
   readonly perOperation: readonly {
@@ -45,11 +47,18 @@ const READS = { readproportion: 0.95, updateproportion: 0.05 };
 
 type Run = (clients: number, properties: Properties, warmup?: number) => Promise<Row>;
 
+interface Started {
+  readonly address: string;
+  readonly loaded: Row;
+  /** The folder of each node. */
+  readonly homes: readonly string[];
+}
+
 /** Starts a cluster of three and loads it, calls `use`, and stops the cluster. */
 async function withCluster(
   up: readonly string[],
   shape: Properties,
-  use: (run: Run, cluster: { readonly address: string; readonly loaded: Row }) => Promise<void>,
+  use: (run: Run, cluster: Started) => Promise<void>,
 ): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "ringbench-report-"));
   const cluster = ringbench("cluster", "up", "--nodes", "3", ...up, "--dir", dir, "--json");
@@ -59,7 +68,8 @@ async function withCluster(
       cluster.stdout!.once("data", (chunk) => resolve(String(chunk)));
       void ended.then(() => reject(new Error(`no cluster started with ${up.join(" ")}`)));
     });
-    const [{ address }] = JSON.parse(line).nodes;
+    const nodes: readonly { id: string; address: string }[] = JSON.parse(line).nodes;
+    const { address } = nodes[0]!;
     const ask = (
       phase: string,
       clients: number,
@@ -77,7 +87,7 @@ async function withCluster(
         const warmed = ["--warmup", String(warmup)];
         return JSON.parse(await ask("run", clients, properties, ...warmed)).rows[0];
       },
-      { address, loaded },
+      { address, loaded, homes: nodes.map(({ id }) => join(dir, id)) },
     );
   } finally {
     cluster.kill("SIGTERM");
@@ -163,6 +173,53 @@ async function compareWithBare(): Promise<void> {
   console.log(`\nMedian share: ${shares.sort((a, b) => a - b)[PAIRS >> 1]!.toFixed(2)}`);
 }
 
+const EVEN = { perSecond: 1500, seconds: 120, warmupSeconds: 5, records: 1000, valueBytes: 1000 };
+/** Operations that find the highest rate afterwards. */
+const EVEN_TOP_OPERATIONS = 60_000;
+
+/** The tables of `lsm` below a folder. */
+function tablesIn(dir: string): string[] {
+  const names = readdirSync(dir, { recursive: true, encoding: "utf8" });
+  return names.filter((name) => name.endsWith(".sst"));
+}
+
+/**
+ * Looks for pauses. Load and warm-up fill less than a memtable, so the first flush is measured too.
+ * Tables that were seen show that a node flushed, and those that are gone that it compacted.
+ */
+async function measureEvenRate(): Promise<void> {
+  const { perSecond, seconds, warmupSeconds, records, valueBytes } = EVEN;
+  const title = `lsm, ${round(perSecond)} a second for ${seconds} s, half of them writes`;
+  const times = ["p50 ms", "p99 ms", "p99.9 ms", "max ms"];
+  head(title, "operations/s", ...times, "errors", "tables seen, by node", "of them compacted");
+  const shape = { recordcount: records, fieldlength: valueBytes };
+  await withCluster(["--engine", "lsm"], shape, async (run, { homes }) => {
+    const seen = homes.map(() => new Set<string>());
+    let stopLooking = (): void => {};
+    const look = (): void => {
+      for (const [i, home] of homes.entries()) for (const it of tablesIn(home)) seen[i]!.add(it);
+      stopLooking = systemTimer.after(1e9, look);
+    };
+    const shares = { readproportion: 0.5, updateproportion: 0.25, insertproportion: 0.25 };
+    const mix = { ...shares, requestdistribution: "uniform" };
+    const offer = { operationcount: seconds * perSecond, target: perSecond };
+    const measured = { ...mix, ...offer };
+    look();
+    const running = run(1024, measured, warmupSeconds * perSecond);
+    const { opsPerSec, latencyNs, errors } = await running.finally(() => stopLooking());
+    const left = homes.map(tablesIn);
+    const gone = seen.map((tables, i) => [...tables].filter((it) => !left[i]!.includes(it)).length);
+    const { p50, p99, p999, max } = latencyNs;
+    const ms = [p50, p99, p999, max].map((ns) => (ns / 1e6).toFixed(1));
+    const tables = seen.map(({ size }) => size);
+    print(round(opsPerSec), ...ms, errors, tables.join(", "), gone.join(", "));
+    // Inserts would meet their keys again, and leave siblings.
+    const updates = { ...mix, updateproportion: 0.5, insertproportion: 0 };
+    const top = await run(IN_FLIGHT, { ...updates, operationcount: EVEN_TOP_OPERATIONS });
+    console.log(`\nHighest rate with half of them updates: ${round(top.opsPerSec)} a second`);
+  });
+}
+
 async function measureLargeValues(): Promise<void> {
   const { records, valueBytes } = LARGE;
   head(`YCSB B, ${round(valueBytes)} B`, "engine", "in flight", "operations/s", "MB/s");
@@ -229,6 +286,7 @@ async function measureOverload(): Promise<void> {
 const PARTS: Readonly<Record<string, () => Promise<void>>> = {
   engines: compareEngines,
   share: compareWithBare,
+  even: measureEvenRate,
   values: measureLargeValues,
   neighbours: measureBesideBadClients,
   overload: measureOverload,
