@@ -346,7 +346,7 @@ export class EntryRun {
   heldAt = 0;
   /** The offset of the keys in the chunk of a scan that has copied them. */
   keysHeldAt = 0;
-  /** How many values scans have copied one by one. */
+  /** How many values of the block scans have asked for. */
   taken = 0;
 
   keyStart(i: number): number {

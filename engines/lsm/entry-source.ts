@@ -33,6 +33,10 @@ export class EntrySource {
   readonly #reverse: boolean;
   /** The number of the current entry in the run. */
   at = -1;
+  /** The number of the entry with which the run ends, in the direction of the scan. */
+  lastAt = -1;
+  /** Stands for the current key while sources are merged (single-sources.ts). */
+  head = 0;
   /** The key of the current entry; all its fields are invalid when the source is `done`. */
   keyStart = 0;
   keyLength = 0;
@@ -62,20 +66,11 @@ export class EntrySource {
   }
 
   advance(): void {
-    if (this.#reverse) {
-      if (--this.at < 0) this.#refill();
-      else this.#load();
-    } else {
-      if (++this.at >= this.run.count) this.#refill();
-      else this.#load();
+    if (this.at === this.lastAt) this.#refill();
+    else {
+      this.at += this.#reverse ? -1 : 1;
+      this.#load();
     }
-  }
-
-  /** Goes to entry `at` of the run, or to the next run if that is behind its end. */
-  moveTo(at: number): void {
-    this.at = at;
-    if (at < 0 || at >= this.run.count) this.#refill();
-    else this.#load();
   }
 
   /** Counts the current entry as a delete that a read skipped; returns the count of its origin. */
@@ -87,6 +82,7 @@ export class EntrySource {
     this.done = !this.#feeder.fill(this.run);
     if (this.done) return;
     this.at = this.#reverse ? this.run.count - 1 : 0;
+    this.lastAt = this.run.count - 1 - this.at;
     this.#load();
   }
 

@@ -3,7 +3,7 @@
 // Values are copied, since the caller may write into what it got. Where a scan takes many records
 // of a block, the block is copied as a whole, which costs as much as a few of its values.
 //
-// Entries come one by one (`setCurrentKey`, then `push`) or many at a time (`pushRange`).
+// A record comes in two steps (`setCurrentKey`, then `push`), or in one (`pushEntry`).
 //
 // Invariants:
 //  I1. The current key, if there is one, is that of the last record, or stands behind everything
@@ -81,74 +81,55 @@ export class ScanRecords implements ScanChunk {
     this.#currentLength = length;
   }
 
-  /**
-   * Adds `count` entries that have values, from entry `at` of the run on, or from there back, but
-   * none once there are `bytesMax`. Returns how many it has added. No key is the current one then.
-   * With `keysOnly` the values are empty.
-   */
-  pushRange(
-    run: EntryRun,
-    at: number,
-    count: number,
-    step: number,
-    keysOnly: boolean,
-    bytesMax: number,
-  ): number {
-    while (this.#places.length < PLACE_WORDS * (this.count + count)) this.#growPlaces();
-    if (run.isBlock && run.heldBy !== this.#generation) this.#hold(run, count, keysOnly);
-    const isHeld = run.heldBy === this.#generation;
-    const { keys, values, keyStarts, keyEnds, valueStarts, valueLengths, heldAt, keysHeldAt } = run;
-    const isRecord = keys === values;
-    const places = this.#places;
-    let place = PLACE_WORDS * this.count;
-    let { byteLength } = this;
-    let added = 0;
-    for (let i = at; added < count && byteLength < bytesMax; i += step, place += PLACE_WORDS) {
-      const start = keyStarts[i]!;
-      const length = keyEnds[i]! - start;
-      const valueLength = keysOnly ? 0 : valueLengths[i]!;
-      const valueStart = valueStarts[i]!;
-      if (isHeld) {
-        places[place] = keysHeldAt + start;
-        places[place + 2] = keysOnly ? 0 : heldAt + valueStart;
-      } else if (isRecord) {
-        // The value stands behind its key.
-        const at = this.#copy(keys, start, length + valueLength);
-        places[place] = at;
-        places[place + 2] = at + length;
-      } else {
-        places[place] = this.#copy(keys, start, length);
-        places[place + 2] = this.#copy(values, valueStart, valueLength);
-      }
-      places[place + 1] = length;
-      places[place + 3] = valueLength;
-      byteLength += length + valueLength;
-      added++;
-    }
-    this.byteLength = byteLength;
-    this.count += added;
-    this.#currentLength = -1;
-    return added;
+  /** Whether the chunk has a copy of the block of the run. */
+  holds(run: EntryRun): boolean {
+    return run.heldBy === this.#generation;
   }
 
-  /** Copies a block and its keys, if `count` more entries make that worthwhile. */
-  #hold(run: EntryRun, count: number, keysOnly: boolean): void {
+  /** Copies a block and its keys, if about `count` more of its entries make that worthwhile. */
+  hold(run: EntryRun, count: number, keysOnly: boolean): void {
     const { keys, values } = run;
-    run.taken += count;
     // A scan that goes on after its first chunk will want most of the block.
-    const isWanted = run.taken > SINGLE_VALUES || this.lastKey !== undefined;
-    if (!isWanted || values.length > WHOLE_BYTES_MAX) return;
+    const isWanted = run.taken++ + count > SINGLE_VALUES || this.lastKey !== undefined;
+    if (!run.isBlock || !isWanted || values.length > WHOLE_BYTES_MAX) return;
     run.heldBy = this.#generation;
     const isWhole = keys === values;
     if (isWhole || !keysOnly) run.heldAt = this.#copy(values, 0, values.length);
     run.keysHeldAt = isWhole ? run.heldAt : this.#copy(keys, 0, run.keyEnds[run.count - 1]!);
   }
 
+  /** Adds entry `at` of the run, which has a value. No key is the current one then. */
+  pushEntry(run: EntryRun, at: number, keysOnly: boolean): void {
+    const place = PLACE_WORDS * this.count;
+    if (place === this.#places.length) this.#growPlaces();
+    const places = this.#places;
+    const start = run.keyStarts[at]!;
+    const length = run.keyEnds[at]! - start;
+    const valueLength = keysOnly ? 0 : run.valueLengths[at]!;
+    if (this.holds(run)) {
+      places[place] = run.keysHeldAt + start;
+      places[place + 2] = keysOnly ? 0 : run.heldAt + run.valueStarts[at]!;
+    } else if (run.keys === run.values) {
+      // The value stands behind its key.
+      const copyAt = this.#copy(run.keys, start, length + valueLength);
+      places[place] = copyAt;
+      places[place + 2] = copyAt + length;
+    } else {
+      places[place] = this.#copy(run.keys, start, length);
+      places[place + 2] = this.#copy(run.values, run.valueStarts[at]!, valueLength);
+    }
+    places[place + 1] = length;
+    places[place + 3] = valueLength;
+    this.byteLength += length + valueLength;
+    this.count++;
+    this.#currentLength = -1;
+  }
+
   /** Adds the current key with the value of entry `at` of the run. */
   push(run: EntryRun, at: number): void {
     const start = run.valueStarts[at]!;
     const length = run.valueLengths[at]!;
-    if (run.heldBy !== this.#generation) {
+    if (!this.holds(run)) {
       const { values } = run;
       const isWanted = run.isBlock && run.taken++ >= SINGLE_VALUES;
       if (!isWanted || values.length > WHOLE_BYTES_MAX) {

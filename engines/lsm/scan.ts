@@ -229,45 +229,29 @@ class LsmCursor implements Cursor {
 
   #fillSingle(merged: SingleSources): void {
     const chunk = this.#chunk;
-    const step = this.#reverse ? -1 : 1;
-    while (this.#remaining > 0 && chunk.count < CHUNK_RECORDS && chunk.byteLength < CHUNK_BYTES) {
+    const countMax = Math.min(this.#remaining, CHUNK_RECORDS);
+    if (chunk.lastKey !== undefined) merged.renewHeads();
+    while (chunk.count < countMax && chunk.byteLength < CHUNK_BYTES) {
       const { top } = merged;
-      const countMax = Math.min(this.#remaining, CHUNK_RECORDS - chunk.count);
-      const end = top === undefined ? 0 : merged.endOfTop(countMax, this.#stop);
-      if (top === undefined || end === top.at) {
+      if (top === undefined || this.#isBeyond(top)) {
         this.#remaining = 0;
         return;
       }
-      merged.moveTop(this.#take(top, end, step));
-    }
-  }
-
-  /** Adds entries up to `end`, or until the chunk is full, and returns where it has stopped. */
-  #take(top: EntrySource, end: number, step: number): number {
-    const { run } = top;
-    const { kinds } = run;
-    const chunk = this.#chunk;
-    let at = top.at;
-    while (at !== end && chunk.byteLength < CHUNK_BYTES) {
-      let to = at;
-      while (to !== end && kinds[to] === EntryKind.value) to += step;
-      if (to !== at) {
-        const count = step * (to - at);
-        const added = chunk.pushRange(run, at, count, step, this.#keysOnly, CHUNK_BYTES);
-        this.#remaining -= added;
-        at += step * added;
-        continue;
-      }
-      top.moveTo(at);
-      if (top.isDelete) this.#countDelete(top);
+      if (top.kind === EntryKind.value) {
+        if (!chunk.holds(top.run)) {
+          const wanted = Math.min(top.run.count, (countMax - chunk.count) / merged.count);
+          chunk.hold(top.run, wanted, this.#keysOnly);
+        }
+        chunk.pushEntry(top.run, top.at, this.#keysOnly);
+      } else if (top.isDelete) this.#countDelete(top);
       else {
-        chunk.setCurrentKey(run.keys, top.keyStart, top.keyLength);
+        chunk.setCurrentKey(top.run.keys, top.keyStart, top.keyLength);
         this.#push(top);
-        this.#remaining--;
       }
-      at += step;
+      // The last record needs no next one, which may cost a block.
+      if (chunk.count < this.#remaining) merged.advance();
     }
-    return at;
+    this.#remaining -= chunk.count;
   }
 
   #fillForward(merged: MergedSources): void {

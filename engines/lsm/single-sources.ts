@@ -1,14 +1,18 @@
 // Merges sources that have each key once, and only entries that the scan sees. Without snapshots
 // these are all: an older version of a key is then in an older part of the store.
 //
-// Of a key that several sources have, the newest part decides; the others step over it. What the
-// first source has before the next key of all others is taken in one go.
+// Of a key that several sources have, the newest part decides; the others step over it.
+//
+// Keys that wait to be merged are neighbours, so that they begin alike. The next four bytes, as a
+// number, are the head of a source. Whole keys are compared only where heads are equal.
 //
 // Invariants:
 //  I1. The sources are in the order of their next keys, and no two have the same one.
+//  I2. While there are several sources, all keys that are left in their runs have their first
+//      `#commonBytes` in common, and each head has the bytes behind these.
 
-import { compareRanges } from "../storage/keys.ts";
-import type { Bound, EntrySource } from "./entry-source.ts";
+import { commonLength, compareRanges, orderedWord } from "../storage/keys.ts";
+import type { EntrySource } from "./entry-source.ts";
 
 export class SingleSources {
   /** The sources as given, the newest first. */
@@ -16,6 +20,7 @@ export class SingleSources {
   readonly #sources: EntrySource[] = [];
   readonly #reverse: boolean;
   readonly #onSkip: (source: EntrySource) => void;
+  #commonBytes = 0;
 
   /**
    * @param sources the newest first
@@ -29,6 +34,7 @@ export class SingleSources {
     this.#byAge = sources;
     this.#reverse = reverse;
     this.#onSkip = onSkip;
+    this.renewHeads();
     for (const source of sources) {
       if (source.done) continue;
       this.#sources.unshift(source);
@@ -41,42 +47,53 @@ export class SingleSources {
     return this.#sources[0];
   }
 
-  /**
-   * Returns where the entries of the top end that come before those of all others, and before the
-   * end of the scan: the number of an entry in its run, or that behind the last one.
-   */
-  endOfTop(countMax: number, stop: Bound | undefined): number {
-    const top = this.#sources[0]!;
-    const { run } = top;
-    const step = this.#reverse ? -1 : 1;
-    const left = this.#reverse ? top.at + 1 : run.count - top.at;
-    let end = top.at + step * Math.min(left, countMax);
-    if (this.#sources.length > 1) {
-      const next = this.#sources[1]!;
-      const { keys } = next.run;
-      const { keyStart, keyLength } = next;
-      let at = top.at + step;
-      while (at !== end && step * compareTo(run, at, keys, keyStart, keyLength) < 0) at += step;
-      end = at;
-    }
-    if (stop === undefined || !this.#isBeyond(top, end - step, stop)) return end;
-    let at = top.at;
-    while (!this.#isBeyond(top, at, stop)) at += step;
-    return at;
+  /** The number of sources that have entries left. */
+  get count(): number {
+    return this.#sources.length;
   }
 
-  /** Moves the top to the entry `at`, or to its next run. */
-  moveTop(at: number): void {
-    const top = this.#sources[0]!;
-    top.moveTo(at);
-    if (top.done) this.#sources.shift();
+  /** Moves the top source on. */
+  advance(): void {
+    const sources = this.#sources;
+    const top = sources[0]!;
+    if (sources.length === 1) top.advance();
+    else this.#step(top, sources[1]!);
+    if (top.done) sources.shift();
     else this.#settle();
   }
 
-  #isBeyond({ run }: EntrySource, at: number, { key, inclusive }: Bound): boolean {
-    const order = compareTo(run, at, key, 0, key.length);
-    if (order === 0) return !inclusive;
-    return this.#reverse ? order < 0 : order > 0;
+  /** Finds what the keys have in common now. Between two calls it only gets shorter. */
+  renewHeads(): void {
+    let first: EntrySource | undefined;
+    let common = 0;
+    for (const source of this.#byAge) {
+      if (source.done) continue;
+      if (first === undefined) [first, common] = [source, source.keyLength];
+      const ofEnd = commonWith(first, source, source.lastAt);
+      common = Math.min(common, ofEnd, commonWith(first, source, source.at));
+    }
+    this.#setCommon(common);
+  }
+
+  #setCommon(common: number): void {
+    this.#commonBytes = common;
+    for (const source of this.#byAge) if (!source.done) this.#readHead(source);
+  }
+
+  #readHead(source: EntrySource): void {
+    const { run, keyStart, keyLength } = source;
+    source.head = orderedWord(run.keys, keyStart + this.#commonBytes, keyStart + keyLength);
+  }
+
+  /** Moves a source on, and keeps I2 by the key of another. */
+  #step(source: EntrySource, other: EntrySource): void {
+    const isLast = source.at === source.lastAt;
+    source.advance();
+    if (source.done) return;
+    // The keys of a new run lie between the key before it and its last one.
+    const common = isLast ? commonWith(other, source, source.lastAt) : this.#commonBytes;
+    if (common < this.#commonBytes) this.#setCommon(common);
+    else this.#readHead(source);
   }
 
   /** Moves the first source to its place (I1). */
@@ -85,7 +102,8 @@ export class SingleSources {
     let moved = sources[0]!;
     for (let at = 0; at + 1 < sources.length; ) {
       const other = sources[at + 1]!;
-      const order = this.#compare(moved, other);
+      const ascending = moved.head === other.head ? compare(moved, other) : moved.head - other.head;
+      const order = this.#reverse ? -ascending : ascending;
       if (order < 0) break;
       if (order > 0) {
         sources[at] = other;
@@ -93,32 +111,28 @@ export class SingleSources {
         continue;
       }
       // The older of the two steps over the key, and goes on behind it.
+      let newer = other;
       if (this.#byAge.indexOf(moved) < this.#byAge.indexOf(other)) {
         at++;
+        newer = moved;
         moved = other;
       }
       this.#onSkip(moved);
-      moved.advance();
+      this.#step(moved, newer);
       if (!moved.done) continue;
       sources.splice(at, 1);
       break;
     }
   }
-
-  #compare(left: EntrySource, right: EntrySource): number {
-    const { keyStart, keyLength } = right;
-    const order = compareTo(left.run, left.at, right.run.keys, keyStart, keyLength);
-    return this.#reverse ? -order : order;
-  }
 }
 
-function compareTo(
-  { keys, keyStarts, keyEnds }: EntrySource["run"],
-  at: number,
-  key: Uint8Array,
-  start: number,
-  length: number,
-): number {
-  const from = keyStarts[at]!;
-  return compareRanges(keys, from, keyEnds[at]! - from, key, start, length);
+function compare(left: EntrySource, right: EntrySource): number {
+  const { run, keyStart, keyLength } = right;
+  return compareRanges(left.run.keys, left.keyStart, left.keyLength, run.keys, keyStart, keyLength);
+}
+
+/** Returns how many bytes the next key of one source has in common with an entry of another. */
+function commonWith(one: EntrySource, { run }: EntrySource, at: number): number {
+  const lengthMax = Math.min(one.keyLength, run.keyLength(at));
+  return commonLength(one.run.keys, one.keyStart, run.keys, run.keyStart(at), lengthMax);
 }

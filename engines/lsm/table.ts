@@ -18,7 +18,7 @@
 
 import assert from "node:assert";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { compareKeys, compareRanges } from "../storage/keys.ts";
+import { commonLength, compareKeys, compareRanges } from "../storage/keys.ts";
 import { VarintReader } from "../storage/varint.ts";
 import { BlockSeeker, EntryRun, LookupResult } from "./block.ts";
 import { type Filter, openFilter } from "./filter.ts";
@@ -330,7 +330,8 @@ export class TableIndex {
     this.#boundEnds = run.keyEnds.slice(0, count);
     this.#bounds = run.keys.slice(0, this.#boundEnds[count - 1]);
     this.#words = new Uint32Array(count);
-    this.#commonLength = commonLength(smallest, largest);
+    const lengthMax = Math.min(smallest.length, largest.length);
+    this.#commonLength = commonLength(smallest, 0, largest, 0, lengthMax);
     const value = new VarintReader(run.values, 0);
     for (let i = 0; i < count; i++) {
       value.at = run.valueStarts[i]!;
@@ -372,12 +373,6 @@ export class TableIndex {
     const length = this.#boundEnds[i]! - start;
     return compareRanges(this.#bounds, start, length, key, 0, key.length) <= 0;
   }
-}
-
-function commonLength(left: Uint8Array, right: Uint8Array): number {
-  let length = 0;
-  while (length < left.length && length < right.length && left[length] === right[length]) length++;
-  return length;
 }
 
 /** Returns four bytes of the key from `from` on, big-endian, padded with zeros. */

@@ -34,3 +34,30 @@ export function compareRanges(
 export function compareKeys(left: Uint8Array, right: Uint8Array): number {
   return compareRanges(left, 0, left.length, right, 0, right.length);
 }
+
+/** Returns how many bytes two ranges begin with alike, up to `lengthMax`. */
+export function commonLength(
+  left: Uint8Array,
+  leftStart: number,
+  right: Uint8Array,
+  rightStart: number,
+  lengthMax: number,
+): number {
+  let length = 0;
+  while (length < lengthMax && left[leftStart + length] === right[rightStart + length]) length++;
+  return length;
+}
+
+/**
+ * Returns the first 30 bits of a range, padded with zeros: a range that sorts before another has no
+ * larger number. V8 keeps such a number, and the difference of two, as an integer.
+ */
+export function orderedWord(bytes: Uint8Array, from: number, end: number): number {
+  if (from + 4 <= end) {
+    const high = (bytes[from]! << 22) | (bytes[from + 1]! << 14);
+    return high | (bytes[from + 2]! << 6) | (bytes[from + 3]! >> 2);
+  }
+  let word = 0;
+  for (let i = from; i < from + 3; i++) word = (word << 8) | (i < end ? bytes[i]! : 0);
+  return word << 6;
+}

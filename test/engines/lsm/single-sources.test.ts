@@ -1,0 +1,57 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { BlockBuilder, type EntryRun } from "../../../engines/lsm/block.ts";
+import { EntrySource } from "../../../engines/lsm/entry-source.ts";
+import { SingleSources } from "../../../engines/lsm/single-sources.ts";
+
+/** A source whose blocks have so many keys, each with the number of the source as its value. */
+function sourceOf(keys: readonly Buffer[], number: number, perBlock: number, reverse: boolean) {
+  const blocks: Uint8Array[] = [];
+  for (let from = 0; from < keys.length; from += perBlock) {
+    const builder = new BlockBuilder();
+    for (const key of keys.slice(from, from + perBlock)) {
+      builder.add(key, 0, key.length, 2, 0, Uint8Array.of(number), 0, 1);
+    }
+    blocks.push(builder.finish());
+  }
+  const fill = (run: EntryRun) => {
+    const block = reverse ? blocks.pop() : blocks.shift();
+    if (block !== undefined) run.decode(block, 0);
+    return block !== undefined;
+  };
+  return new EntrySource({ fill, origin: { deletesSkipped: 0 } }, reverse, undefined);
+}
+
+// Few beginnings and few bytes give keys that are equal, prefixes of others, and equal in the head.
+const key = fc
+  .tuple(
+    fc.constantFrom("", "aaaaaaaa", "aaaaaaaz", "aazzzzzzzzzz", "z"),
+    fc.array(fc.constantFrom(0, 1, 128, 255), { maxLength: 6 }),
+  )
+  .map(([beginning, rest]) => Buffer.concat([Buffer.from(beginning), Buffer.from(rest)]));
+
+const keys = fc
+  .uniqueArray(key, { selector: (each) => each.toString("hex"), maxLength: 60, size: "max" })
+  .map((each) => each.sort(Buffer.compare));
+
+test.each([false, true])("each key comes once, of the newest source (reverse: %s)", (reverse) => {
+  const sizes = fc.integer({ min: 1, max: 9 });
+  const merges = (parts: Buffer[][], perBlock: number, perRenewal: number) => {
+    const newest = new Map<string, number>();
+    for (const [number, part] of [...parts.entries()].reverse()) {
+      for (const each of part) newest.set(each.toString("hex"), number);
+    }
+    const expected = [...newest].sort(([a], [b]) => (a < b === reverse ? 1 : -1));
+    const sources = parts.map((part, number) => sourceOf(part, number, perBlock, reverse));
+    const merged = new SingleSources(sources, reverse, () => {});
+    const found: [string, number][] = [];
+    for (let top = merged.top; top !== undefined; top = merged.top) {
+      const bytes = top.run.keys.subarray(top.keyStart, top.keyStart + top.keyLength);
+      found.push([Buffer.from(bytes).toString("hex"), top.run.values[top.valueStart]!]);
+      merged.advance();
+      if (found.length % perRenewal === 0) merged.renewHeads();
+    }
+    expect(found).toEqual(expected);
+  };
+  fc.assert(fc.property(fc.array(keys, { maxLength: 5 }), sizes, sizes, merges), { seed: 1 });
+});
