@@ -360,6 +360,16 @@ export interface EngineHandle {
   readonly native?: unknown;
 }
 
+/** Settings that are worth a trial with `choose --try`, since they help some traffic. */
+export interface EngineProfile {
+  /** Letters, digits and hyphens; unique in its engine. */
+  readonly name: string;
+  /** Which traffic it helps and what it costs, in a sentence without a full stop. */
+  readonly why: string;
+  /** The settings that it changes. */
+  readonly settings: EngineOptions["settings"];
+}
+
 /** The description of an engine, available before it is opened. */
 export interface EngineModule {
   readonly name: string;
@@ -370,6 +380,8 @@ export interface EngineModule {
   readonly supports: Capabilities;
   /** The values of its settings where none are given. Absent if it has none, or does not tell. */
   defaults?(cacheBytes: number): EngineOptions["settings"];
+  /** At most eight profiles for a store with this cache. Absent if it has none. */
+  profiles?(cacheBytes: number): readonly EngineProfile[];
   /**
    * Loads the modules that these settings name, so that `open` uses nothing but its options: for
    * virtual time, in which no real file can be read. Absent if settings name none.
