@@ -14,6 +14,7 @@ export {
   type EngineHandle,
   type EngineModule,
   type EngineOptions,
+  type EngineProfile,
   type EngineStats,
   KEY_BYTES_MAX,
   type MaybePromise,
@@ -25,7 +26,7 @@ export {
   type VerifyReport,
 } from "./engine.ts";
 export { corruption, EngineError, type EngineErrorCode, ioError } from "./errors.ts";
-export { completeOptions, type OpenEngineOptions } from "./options.ts";
+export { completeOptions, type OpenEngineOptions, readSettings } from "./options.ts";
 export { engineNames, loadEngine, openEngine } from "./registry.ts";
 export type { File, FileSystem, FolderLock, OpenMode } from "./storage/filesystem.ts";
 export { claimFolder, type FolderIdentity } from "./storage/folder.ts";

@@ -1,7 +1,8 @@
 // A whole engine: all records in memory, and a line of JSON in a file for each batch of writes.
 import { join } from "node:path";
+import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Batch, Capabilities, Engine, EngineModule, EngineOptions } from "ringbench";
-import { claimFolder, corruption, EngineError, ioError, WriteBatch } from "ringbench";
+import { claimFolder, corruption, EngineError, ioError, readSettings, WriteBatch } from "ringbench";
 
 // biome-ignore format: What is claimed is tested; the rest must throw ENGINE_UNSUPPORTED.
 const supports: Capabilities = {
@@ -10,23 +11,27 @@ const supports: Capabilities = {
   verify: false, verifiesReads: false,
   minKeyBytes: 0, maxKeyBytes: 65_535, maxValueBytes: 16 * 1024 * 1024,
 };
+const SETTINGS = {
+  compress: { kind: "boolean", default: false, meaning: "values in memory are compressed" },
+} as const;
 type Write = readonly [key: string, value: string | null]; // null: deleted
 /** In latin1 a character is a byte, so every key is a string of its own. */
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
+const bytesOf = (text: string) => Buffer.from(text, "latin1");
 const fail = (code: EngineError["code"], message: string): never => {
   throw new EngineError(code, `tiny: ${message}`);
 };
 const refuse = () => fail("ENGINE_UNSUPPORTED", "the manifest says that it cannot");
 
-function apply(writes: readonly Write[], values: Map<string, string>): void {
+function apply(writes: readonly Write[], values: Map<string, string>, compress: boolean): void {
   for (const [key, value] of writes)
     if (value === null) values.delete(key);
-    else values.set(key, value);
+    else values.set(key, compress ? textOf(deflateRawSync(bytesOf(value))) : value);
 }
 
 function openTiny(options: EngineOptions): Engine {
   const { dir, durability, fileSystem, settings } = options;
-  for (const name of Object.keys(settings)) fail("ENGINE_OPTION", `it has no setting ${name}`);
+  const { compress } = readSettings("tiny", settings, SETTINGS); // refuses unknown ones
   if (!supports.durability.includes(durability)) refuse();
   // Locks the folder and marks it; refuses one that is in use, or holds something else.
   const lock = claimFolder(fileSystem, dir, { engine: "tiny", format: 1 }, options.errorIfMissing);
@@ -39,7 +44,7 @@ function openTiny(options: EngineOptions): Engine {
   try {
     const bytes = fileSystem.readFileSync(path);
     for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, sizeBytes)) {
-      apply(JSON.parse(new TextDecoder().decode(bytes.subarray(sizeBytes, end))), values);
+      apply(JSON.parse(new TextDecoder().decode(bytes.subarray(sizeBytes, end))), values, compress);
       sizeBytes = end + 1;
     }
     file.truncateSync(sizeBytes);
@@ -51,7 +56,8 @@ function openTiny(options: EngineOptions): Engine {
   const get = (key: Uint8Array) => {
     if (state === "closed") fail("ENGINE_CLOSED", "it is closed");
     const value = values.get(textOf(key));
-    return value === undefined ? undefined : Buffer.from(value, "latin1"); // the caller's own (R3)
+    if (value === undefined) return undefined;
+    return compress ? inflateRawSync(bytesOf(value)) : bytesOf(value); // the caller's own (R3)
   };
   const store = (batch: Batch, mustSync = durability === "sync"): void => {
     if (state === "closed") fail("ENGINE_CLOSED", "it is closed");
@@ -71,7 +77,7 @@ function openTiny(options: EngineOptions): Engine {
       throw ioError(error, "cannot write", path);
     }
     sizeBytes += line.length;
-    apply(writes, values);
+    apply(writes, values, compress);
   };
   // biome-ignore format: a line for each kind of call
   return {
@@ -96,4 +102,7 @@ function openTiny(options: EngineOptions): Engine {
 export const engine: EngineModule = {
   name: "tiny", version: () => "1", description: "all in memory, and a file of JSON lines",
   supports, open: async (options) => openTiny(options),
+  profiles: () => [
+    { name: "compressed", why: "needs less memory, but more time", settings: { compress: true } },
+  ],
 };

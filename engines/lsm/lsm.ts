@@ -53,6 +53,7 @@ import { DELETES_SKIPPED_MAX, garbageBytes, spareShare } from "./compaction-plan
 import { Compactor } from "./compactor.ts";
 import { FirstRecord } from "./first-record.ts";
 import { LsmSnapshot, SnapshotList } from "./memtable.ts";
+import { lsmProfiles } from "./profiles.ts";
 import { attachToTree } from "./reader.ts";
 import { LSM_IDENTITY } from "./recovery.ts";
 import { type ScanCounters, scanTree } from "./scan.ts";
@@ -75,6 +76,7 @@ export const lsmModule: EngineModule = {
   version: () => PACKAGE_VERSION,
   supports: LOGGED_CAPABILITIES,
   defaults: (cacheBytes) => completeLsmSettings({ cacheBytes, settings: {} }),
+  profiles: lsmProfiles,
   prepare: loadLsmModules,
   async open(options) {
     if (!hasLsmModules(options.settings)) await loadLsmModules(options.settings);

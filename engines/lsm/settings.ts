@@ -29,6 +29,8 @@ export interface LsmSettings extends PlanSettings, TableOptions {
   readonly filterBitsByRun: boolean;
 }
 
+export const MEMTABLE_BYTES_MIN = 64 * KIB;
+export const MEMTABLE_BYTES_MAX = 1024 * MIB;
 /** By default half of `cacheBytes` is for two memtables, each up to this size. */
 const MEMTABLE_BYTES_DEFAULT_MAX = 64 * MIB;
 
@@ -73,8 +75,8 @@ export function completeLsmSettings(options: Given) {
     memtableBytes: {
       kind: "integer",
       default: memtableDefault(options),
-      min: 64 * KIB,
-      max: 1024 * MIB,
+      min: MEMTABLE_BYTES_MIN,
+      max: MEMTABLE_BYTES_MAX,
     },
     blockBytes: { kind: "integer", default: 4 * KIB, min: 64, max: MIB },
     filterBitsPerKey: { kind: "integer", default: 10, min: 0, max: 64 },
