@@ -360,6 +360,48 @@ export interface EngineHandle {
   readonly native?: unknown;
 }
 
+/** What `ringbench settings` prints of a setting, beside its default and range. */
+interface SettingWords {
+  /** What it does, in a few words without a full stop. */
+  readonly meaning: string;
+  /** The default in words, if it follows from the cache or from other settings. */
+  readonly defaultText?: string;
+  /** What the range does not say, such as a dependence on another setting. */
+  readonly rangeNote?: string;
+}
+
+export interface BooleanSetting extends SettingWords {
+  readonly kind: "boolean";
+  readonly default: boolean;
+}
+
+/** If its name ends in `Bytes`, commands take and print it with units. */
+export interface IntegerSetting extends SettingWords {
+  readonly kind: "integer";
+  readonly default: number;
+  /** Inclusive. */
+  readonly min: number;
+  /** Inclusive. */
+  readonly max: number;
+}
+
+export interface ChoiceSetting extends SettingWords {
+  readonly kind: "choice";
+  /** The first is the default. */
+  readonly values: readonly string[];
+}
+
+/** A part that comes with the engine, or a user's module: a path or a package. */
+export interface ModuleSetting extends SettingWords {
+  readonly kind: "module";
+  readonly default: string;
+}
+
+export type SettingSpec = BooleanSetting | IntegerSetting | ChoiceSetting | ModuleSetting;
+
+/** The settings of an engine by name: what `readSettings` checks, and help and docs show. */
+export type SettingSpecs = Readonly<Record<string, SettingSpec>>;
+
 /** Settings that are worth a trial with `choose --try`, since they help some traffic. */
 export interface EngineProfile {
   /** Letters, digits and hyphens; unique in its engine. */
@@ -378,6 +420,8 @@ export interface EngineModule {
   /** The version for reports: ours, or that of the native package. */
   version(): string;
   readonly supports: Capabilities;
+  /** Its settings, with the defaults for this cache. Absent if it has none, or does not tell. */
+  settings?(cacheBytes: number): SettingSpecs;
   /** The values of its settings where none are given. Absent if it has none, or does not tell. */
   defaults?(cacheBytes: number): EngineOptions["settings"];
   /** At most eight profiles for a store with this cache. Absent if it has none. */

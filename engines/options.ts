@@ -1,10 +1,16 @@
 // The default options of engines, and the settings specific to one engine.
 
-import type { EngineOptions } from "./engine.ts";
+import type {
+  ChoiceSetting,
+  EngineOptions,
+  IntegerSetting,
+  SettingSpec,
+  SettingSpecs,
+} from "./engine.ts";
 import { EngineError } from "./errors.ts";
 import { nodeFileSystem, systemClock } from "./storage/machine.ts";
 
-const DEFAULT_CACHE_BYTES = 32 * 1024 * 1024;
+export const ENGINE_CACHE_BYTES_DEFAULT = 32 * 1024 * 1024;
 
 /** The options before `completeOptions`: everything but the folder has a default. */
 export type OpenEngineOptions = { readonly dir: string } & Partial<EngineOptions>;
@@ -20,7 +26,7 @@ export function completeOptions(given: OpenEngineOptions): EngineOptions {
   return {
     durability: "os",
     errorIfMissing: false,
-    cacheBytes: DEFAULT_CACHE_BYTES,
+    cacheBytes: ENGINE_CACHE_BYTES_DEFAULT,
     writeGrouping: "one",
     background: fileSystem === nodeFileSystem ? "worker" : "inline",
     clock: systemClock,
@@ -40,41 +46,13 @@ export function completeOptions(given: OpenEngineOptions): EngineOptions {
 
 // Validates settings by name and range. Their values may also be text from a command line.
 
-interface BooleanSetting {
-  readonly kind: "boolean";
-  readonly default: boolean;
-}
-
-interface IntegerSetting {
-  readonly kind: "integer";
-  readonly default: number;
-  /** Inclusive. */
-  readonly min: number;
-  /** Inclusive. */
-  readonly max: number;
-}
-
-interface ChoiceSetting {
-  readonly kind: "choice";
-  /** The first is the default. */
-  readonly values: readonly string[];
-}
-
-/** A part that comes with the engine, or a user's module: a path or a package. */
-interface ModuleSetting {
-  readonly kind: "module";
-  readonly default: string;
-}
-
-type SettingSpec = BooleanSetting | IntegerSetting | ChoiceSetting | ModuleSetting;
-type SettingSpecs = Readonly<Record<string, SettingSpec>>;
-
-type SettingValues<Specs extends SettingSpecs> = {
+/** What `readSettings` returns for these declarations. */
+export type SettingValues<Specs extends SettingSpecs> = {
   readonly [Name in keyof Specs]: Specs[Name] extends ChoiceSetting
     ? Specs[Name]["values"][number]
-    : Specs[Name] extends BooleanSetting
+    : Specs[Name] extends { readonly kind: "boolean" }
       ? boolean
-      : Specs[Name] extends ModuleSetting
+      : Specs[Name] extends { readonly kind: "module" }
         ? string
         : number;
 };
@@ -90,9 +68,7 @@ export function readSettings<Specs extends SettingSpecs>(
 ): SettingValues<Specs> {
   const names = Object.keys(specs);
   const values: Record<string, boolean | number | string> = {};
-  for (const [name, spec] of Object.entries(specs)) {
-    values[name] = spec.kind === "choice" ? spec.values[0]! : spec.default;
-  }
+  for (const [name, spec] of Object.entries(specs)) values[name] = settingDefault(spec);
   for (const [name, value] of Object.entries(given)) {
     const spec = Object.hasOwn(specs, name) ? specs[name] : undefined;
     if (spec === undefined) {
@@ -105,6 +81,10 @@ export function readSettings<Specs extends SettingSpecs>(
     else values[name] = readInteger(engine, name, value, spec);
   }
   return values as SettingValues<Specs>;
+}
+
+export function settingDefault(spec: SettingSpec): boolean | number | string {
+  return spec.kind === "choice" ? spec.values[0]! : spec.default;
 }
 
 function readChoice(engine: string, name: string, value: unknown, spec: ChoiceSetting): string {

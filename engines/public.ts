@@ -5,7 +5,9 @@ export { WriteBatch } from "./batch.ts";
 export {
   type Batch,
   type BatchVisitor,
+  type BooleanSetting,
   type Capabilities,
+  type ChoiceSetting,
   type Cursor,
   DURABILITIES,
   type Durability,
@@ -16,17 +18,26 @@ export {
   type EngineOptions,
   type EngineProfile,
   type EngineStats,
+  type IntegerSetting,
   KEY_BYTES_MAX,
   type MaybePromise,
+  type ModuleSetting,
   type ScanChunk,
   type ScanOptions,
+  type SettingSpec,
+  type SettingSpecs,
   type Snapshot,
   VALUE_BYTES_MIN_SUPPORTED,
   type VerifyProblem,
   type VerifyReport,
 } from "./engine.ts";
 export { corruption, EngineError, type EngineErrorCode, ioError } from "./errors.ts";
-export { completeOptions, type OpenEngineOptions, readSettings } from "./options.ts";
+export {
+  completeOptions,
+  type OpenEngineOptions,
+  readSettings,
+  type SettingValues,
+} from "./options.ts";
 export { engineNames, loadEngine, openEngine } from "./registry.ts";
 export type { File, FileSystem, FolderLock, OpenMode } from "./storage/filesystem.ts";
 export { claimFolder, type FolderIdentity } from "./storage/folder.ts";

@@ -3,9 +3,10 @@
 // Engines are loaded on demand, so that unused ones cost nothing, and missing optional packages
 // only matter when needed.
 
+import { malformedDeclaration } from "./declarations.ts";
 import type { Capabilities, Engine, EngineModule } from "./engine.ts";
 import { EngineError } from "./errors.ts";
-import { completeOptions, type OpenEngineOptions } from "./options.ts";
+import { completeOptions, ENGINE_CACHE_BYTES_DEFAULT, type OpenEngineOptions } from "./options.ts";
 import { firstLine, importUserModule, missingFile } from "./user-module.ts";
 
 const OWN: Readonly<Record<string, () => Promise<EngineModule>>> = {
@@ -115,6 +116,8 @@ function checkModule(candidate: unknown, specifier: string): EngineModule {
   if (!Array.isArray(supports.durability) || supports.durability.length === 0) {
     throw refuse("`supports.durability` must name at least one level");
   }
+  const wrong = malformedDeclaration(module as EngineModule, ENGINE_CACHE_BYTES_DEFAULT);
+  if (wrong !== undefined) throw refuse(wrong);
   return module as EngineModule;
 }
 

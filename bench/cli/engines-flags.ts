@@ -70,7 +70,7 @@ With --rival, a readrandom after writes is also measured during compactions (rea
 Engine null stores nothing, and measures the harness.
 With --nodes every engine also runs as a cluster in this process; not in suite db_bench.
 Sources and properties of the workloads: docs/workloads.md.
-Settings of the engines, and their defaults: docs/settings.md.
+Settings of the engines, and their defaults: \`ringbench settings\`, or docs/settings.md.
 Most settings take several values, as --value 400,1KiB; all combinations are measured.`;
 
 export interface EnginesFlags extends NativeFlags, ClusterFlags, Omit<FaultFlags, "benchmarks"> {
@@ -98,7 +98,12 @@ export function enginesCommand(): Command {
     .option("--benchmarks <names>", "which, in this order (default: those of the suite)");
   SETTINGS.addTo(command)
     .option("--latency <on|off>", "off measures throughput alone", "on")
-    .option("--setting <engine.name=value>", "a setting of one engine; repeatable", collect, [])
+    .option(
+      "--setting <engine.name=value>",
+      "a setting of one engine, as `ringbench settings` lists them; repeatable",
+      collect,
+      [],
+    )
     .option("--case <n>", "repeat one case of --suite faults")
     .option("--write-rate <ops>", "puts per second during readwhilewriting (default: unlimited)")
     .option("--db-bench", "RocksDB's own db_bench too, where it is installed; suite db_bench")

@@ -10,6 +10,10 @@ export const VERBS: Verbs = {
     about: "compare storage engines on the same workload, at equal durability",
     load: async () => (await import("./engines.ts")).enginesVerb,
   },
+  settings: {
+    about: "print the settings of engines, and the profiles that are worth a trial",
+    load: async () => (await import("./settings.ts")).settingsVerb,
+  },
   run: {
     about: "run an experiment: engines, clusters, quorums, loads and faults from one file",
     load: async () => (await import("./run.ts")).runVerb,

@@ -102,6 +102,7 @@ function openTiny(options: EngineOptions): Engine {
 export const engine: EngineModule = {
   name: "tiny", version: () => "1", description: "all in memory, and a file of JSON lines",
   supports, open: async (options) => openTiny(options),
+  settings: () => SETTINGS,
   profiles: () => [
     { name: "compressed", why: "needs less memory, but more time", settings: { compress: true } },
   ],

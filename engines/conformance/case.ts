@@ -45,6 +45,7 @@ export const RULES = {
   model: "any calls, in any order, give what a sorted map in a file would give",
   stats: "the same words for all engines; what an engine cannot know is absent, never 0",
   onEvent: "each event begins and ends once, under a number of its own",
+  profiles: "at most eight, with a name of their own and a reason, of declared settings that work",
 } as const;
 
 export type Rule = keyof typeof RULES;

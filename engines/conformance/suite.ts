@@ -23,6 +23,7 @@ import { gapsCases } from "./gaps.ts";
 import { limitsCases } from "./limits.ts";
 import { lockingCases } from "./locking.ts";
 import { maintenanceCases } from "./maintenance.ts";
+import { profilesCases } from "./profiles.ts";
 import { randomizedCases } from "./randomized.ts";
 import { reopenCases } from "./reopen.ts";
 import { cursorsCases, scansCases } from "./scans.ts";
@@ -75,6 +76,7 @@ export function conformanceCases(): readonly ConformanceCase[] {
     ...reopenCases,
     ...maintenanceCases,
     ...statsCases,
+    ...profilesCases,
     ...lockingCases,
     ...durabilityCases,
     ...randomizedCases,

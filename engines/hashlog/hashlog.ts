@@ -48,17 +48,7 @@ import { type HashLogSettings, Merger, PAYMENT_BYTES } from "./merger.ts";
 import { RecordReader } from "./record-reader.ts";
 import { recoverSegments } from "./recovery.ts";
 import { HASHLOG_IDENTITY, type Segment, SegmentTable, segmentName } from "./segments.ts";
-
-const SETTINGS = {
-  segmentSizeBytes: {
-    kind: "integer",
-    default: 128 * 1024 * 1024,
-    min: 64 * 1024,
-    max: 1024 * 1024 * 1024,
-  },
-  autoMerge: { kind: "boolean", default: true },
-  spacePercentMax: { kind: "integer", default: 150, min: 125, max: 10_000 },
-} as const;
+import { HASHLOG_PROFILES, HASHLOG_SETTINGS } from "./settings.ts";
 
 const CAPABILITIES: Capabilities = { ...LOGGED_CAPABILITIES, compactsOnWrites: true };
 
@@ -67,9 +57,11 @@ export const hashlogModule: EngineModule = {
   description: "append-only hash log: values in segments on disk, every key in memory",
   version: () => PACKAGE_VERSION,
   supports: CAPABILITIES,
-  defaults: () => readSettings("hashlog", {}, SETTINGS),
+  settings: () => HASHLOG_SETTINGS,
+  profiles: () => HASHLOG_PROFILES,
+  defaults: () => readSettings("hashlog", {}, HASHLOG_SETTINGS),
   async open(options) {
-    const settings = readSettings("hashlog", options.settings, SETTINGS);
+    const settings = readSettings("hashlog", options.settings, HASHLOG_SETTINGS);
     if (!settings.autoMerge && Object.hasOwn(options.settings, "spacePercentMax")) {
       throw new EngineError(
         "ENGINE_OPTION",

@@ -62,6 +62,7 @@ import {
   hasLsmModules,
   type LsmSettings,
   loadLsmModules,
+  lsmSettingSpecs,
   readLsmSettings,
 } from "./settings.ts";
 import { SyncAhead, wantsSyncAhead } from "./sync-ahead.ts";
@@ -75,6 +76,7 @@ export const lsmModule: EngineModule = {
   description: "log-structured merge tree: lz4 blocks, Bloom filters, leveled compaction",
   version: () => PACKAGE_VERSION,
   supports: LOGGED_CAPABILITIES,
+  settings: (cacheBytes) => lsmSettingSpecs({ cacheBytes, settings: {} }),
   defaults: (cacheBytes) => completeLsmSettings({ cacheBytes, settings: {} }),
   profiles: lsmProfiles,
   prepare: loadLsmModules,

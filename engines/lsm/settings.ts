@@ -1,7 +1,7 @@
 // The settings of the engine, and how `cacheBytes` is divided.
 
 import path from "node:path";
-import type { EngineOptions } from "../engine.ts";
+import type { EngineOptions, SettingSpecs } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { readSettings } from "../options.ts";
 import { MARK_NAME } from "../storage/folder.ts";
@@ -29,8 +29,6 @@ export interface LsmSettings extends PlanSettings, TableOptions {
   readonly filterBitsByRun: boolean;
 }
 
-export const MEMTABLE_BYTES_MIN = 64 * KIB;
-export const MEMTABLE_BYTES_MAX = 1024 * MIB;
 /** By default half of `cacheBytes` is for two memtables, each up to this size. */
 const MEMTABLE_BYTES_DEFAULT_MAX = 64 * MIB;
 
@@ -69,34 +67,123 @@ function spaceDefault({ settings: { sizeRatio = SIZE_RATIO_DEFAULT } }: Given): 
   return Number.isFinite(percent) ? Math.max(130, percent) : 130;
 }
 
-/** The settings by their own names. Throws ENGINE_OPTION for those unknown or out of range. */
-export function completeLsmSettings(options: Given) {
-  return readSettings("lsm", options.settings, {
-    memtableBytes: {
+const TABLE_SETTINGS = {
+  blockBytes: {
+    kind: "integer",
+    default: 4 * KIB,
+    min: 64,
+    max: MIB,
+    meaning: "size of a block in a table",
+  },
+  filterBitsPerKey: {
+    kind: "integer",
+    default: 10,
+    min: 0,
+    max: 64,
+    rangeNote: "`fuse` uses at most 18",
+    meaning: "size of the filters",
+  },
+  filter: {
+    kind: "choice",
+    values: FILTER_KINDS,
+    meaning: "binary fuse filters have 2.4 times fewer false positives, and take longer to build",
+  },
+  filterBitsByRun: {
+    kind: "boolean",
+    default: false,
+    meaning:
+      "more filter bits for small runs and fewer for large ones, " +
+      "with `filterBitsPerKey` on average",
+  },
+  compress: { kind: "boolean", default: true, meaning: "lz4 for blocks" },
+  tableBytes: {
+    kind: "integer",
+    default: TABLE_BYTES_DEFAULT,
+    min: 4 * KIB,
+    max: 1024 * MIB,
+    meaning: "largest size of a table file; small stores have smaller ones",
+  },
+} as const;
+
+function compactionSettings(options: Given) {
+  return {
+    level0Trigger: {
       kind: "integer",
-      default: memtableDefault(options),
-      min: MEMTABLE_BYTES_MIN,
-      max: MEMTABLE_BYTES_MAX,
+      default: 4,
+      min: 2,
+      max: 12,
+      meaning: "tables in level 0 that start a compaction",
     },
-    blockBytes: { kind: "integer", default: 4 * KIB, min: 64, max: MIB },
-    filterBitsPerKey: { kind: "integer", default: 10, min: 0, max: 64 },
-    filter: { kind: "choice", values: FILTER_KINDS },
-    filterBitsByRun: { kind: "boolean", default: false },
-    compress: { kind: "boolean", default: true },
-    tableBytes: { kind: "integer", default: TABLE_BYTES_DEFAULT, min: 4 * KIB, max: 1024 * MIB },
-    level0Trigger: { kind: "integer", default: 4, min: 2, max: 12 },
     levelBaseBytes: {
       kind: "integer",
       default: levelBaseDefault(options),
       min: 4 * KIB,
       max: 2 ** 40,
+      defaultText: "16 memtables, at least 16 MiB",
+      rangeNote: "at least `tableBytes`",
+      meaning: "largest size of level 1; each further level may have `sizeRatio` times as much",
     },
-    compaction: { kind: "module", default: isTiered(options) ? "tiered" : "leveled" },
-    sizeRatio: { kind: "integer", default: SIZE_RATIO_DEFAULT, min: 4, max: 20 },
-    spacePercentMax: { kind: "integer", default: spaceDefault(options), min: 120, max: 10_000 },
-    tiered: { kind: "boolean", default: false },
-    largeValueBytes: { kind: "integer", default: 4 * KIB, min: 64, max: 1024 * MIB },
-  });
+    compaction: {
+      kind: "module",
+      default: isTiered(options) ? "tiered" : "leveled",
+      rangeNote: "`leveled`, `tiered`, `lazy-leveled`, or the path of your own",
+      meaning: "which tables are merged, and when",
+    },
+    sizeRatio: {
+      kind: "integer",
+      default: SIZE_RATIO_DEFAULT,
+      min: 4,
+      max: 20,
+      rangeNote: "no effect with `tiered`",
+      meaning: "how many times larger a level may be than the one above",
+    },
+    spacePercentMax: {
+      kind: "integer",
+      default: spaceDefault(options),
+      min: 120,
+      max: 10_000,
+      defaultText: "130; more with a `sizeRatio` below 10",
+      rangeNote: "no effect with `tiered`",
+      meaning:
+        "bytes on disk per 100 bytes of data while keys are overwritten: near it writes slow " +
+        "down. Holds for data of about 100 memtables and more, and not for large values " +
+        "(`largeValueBytes`)",
+    },
+    tiered: {
+      kind: "boolean",
+      default: false,
+      meaning: "`true` is an older name of `compaction: tiered`",
+    },
+  } satisfies SettingSpecs;
+}
+
+/** All settings, with the defaults that follow from the cache and the given ones. */
+export function lsmSettingSpecs(options: Given) {
+  return {
+    memtableBytes: {
+      kind: "integer",
+      default: memtableDefault(options),
+      min: 64 * KIB,
+      max: 1024 * MIB,
+      defaultText: "a quarter of `cacheBytes`, 64 KiB to 64 MiB",
+      rangeNote: "above 64 KiB at most half of `cacheBytes`",
+      meaning: "size of each of the two memtables",
+    },
+    ...TABLE_SETTINGS,
+    ...compactionSettings(options),
+    largeValueBytes: {
+      kind: "integer",
+      default: 4 * KIB,
+      min: 64,
+      max: 1024 * MIB,
+      meaning: "values of this size and more are stored separately from their keys",
+    },
+  } satisfies SettingSpecs;
+}
+
+/** The settings by their own names. Throws ENGINE_OPTION for those unknown or out of range. */
+export function completeLsmSettings(options: Given) {
+  return readSettings("lsm", options.settings, lsmSettingSpecs(options));
 }
 
 /** Whether `readLsmSettings` can do without `loadLsmModules`. */

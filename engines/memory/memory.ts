@@ -34,14 +34,9 @@ import { FileList, FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.
 import type { HotNews } from "./hot-values.ts";
 import { attachToMemory } from "./memory-reader.ts";
 import { recoverMemory } from "./recovery.ts";
+import { MEMORY_PROFILES, MEMORY_SETTINGS } from "./settings.ts";
 import { copySnapshot, replaceBySnapshot, type SnapshotParts } from "./snapshot.ts";
 import { ColdReader, TieredValues, TierReader } from "./tiered-values.ts";
-
-const SETTINGS = {
-  memoryBytes: { kind: "integer", default: 2 ** 30, min: 64 * 1024, max: 2 ** 35 },
-  snapshotLogBytes: { kind: "integer", default: 64 * 1024 * 1024, min: 64 * 1024, max: 2 ** 40 },
-  fileSizeBytes: { kind: "integer", default: 2 ** 30, min: 64 * 1024, max: 2 ** 33 },
-} as const;
 
 export const MEMORY_IDENTITY: FolderIdentity = { engine: "memory", format: 1 };
 
@@ -50,9 +45,11 @@ export const memoryModule: EngineModule = {
   description: "all keys and the hot values in memory, every record in logs and snapshot files",
   version: () => PACKAGE_VERSION,
   supports: LOGGED_CAPABILITIES,
-  defaults: () => readSettings("memory", {}, SETTINGS),
+  settings: () => MEMORY_SETTINGS,
+  profiles: () => MEMORY_PROFILES,
+  defaults: () => readSettings("memory", {}, MEMORY_SETTINGS),
   async open(options) {
-    const settings = readSettings("memory", options.settings, SETTINGS);
+    const settings = readSettings("memory", options.settings, MEMORY_SETTINGS);
     if (!LOGGED_CAPABILITIES.durability.includes(options.durability)) {
       throw new EngineError("ENGINE_UNSUPPORTED", `memory has no level ${options.durability}`);
     }
@@ -66,7 +63,7 @@ export const memoryModule: EngineModule = {
     }
   },
   attach: (handle) => {
-    const { memoryBytes } = readSettings("memory", handle.options.settings, SETTINGS);
+    const { memoryBytes } = readSettings("memory", handle.options.settings, MEMORY_SETTINGS);
     return attachToMemory(handle, memoryBytes);
   },
 };

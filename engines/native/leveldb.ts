@@ -33,12 +33,14 @@ import {
   type Engine,
   type EngineModule,
   type EngineOptions,
+  type EngineProfile,
   type EngineStats,
   KEY_BYTES_MAX,
   type ScanChunk,
   type ScanOptions,
   type Snapshot,
 } from "../engine.ts";
+import { memtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
 import { type ScanBounds, scanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
@@ -119,6 +121,8 @@ export const leveldbModule: EngineModule = {
     maxKeyBytes: KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
+  settings: settingSpecs,
+  profiles,
   defaults: (cacheBytes) => readLeveldbSettings({ cacheBytes, settings: {} }),
   async open(options) {
     readLeveldbSettings(options);
@@ -140,16 +144,40 @@ async function loadClassicLevel(): Promise<{ readonly ClassicLevel: ClassicLevel
   return (await loadPackage("leveldb", PACKAGE, load)) as { ClassicLevel: ClassicLevelConstructor };
 }
 
-function readLeveldbSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
-  return readSettings("leveldb", options.settings, {
-    compression: { kind: "boolean", default: true },
+function settingSpecs(cacheBytes: number) {
+  const quarterBytes = Math.max(64 * 1024, Math.floor(cacheBytes / 4));
+  return {
+    compression: { kind: "boolean", default: true, meaning: "Snappy for blocks" },
     writeBufferBytes: {
       kind: "integer",
-      default: Math.max(64 * 1024, Math.floor(options.cacheBytes / 4)),
+      default: quarterBytes,
       min: 64 * 1024,
-      max: 1024 * MIB,
+      max: Math.max(1024 * MIB, quarterBytes),
+      defaultText: "a quarter of `cacheBytes`, at least 64 KiB",
+      rangeNote: "of a larger default LevelDB uses 1 GiB",
+      meaning: "size of each of the two memtables",
     },
-  });
+  } as const;
+}
+
+function profiles(cacheBytes: number): EngineProfile[] {
+  return [
+    {
+      name: "no-compression",
+      why: "reads and merges need less processor time, but data that compress take more disk",
+      settings: { compression: false },
+    },
+    ...memtableProfiles({
+      setting: "writeBufferBytes",
+      range: settingSpecs(cacheBytes).writeBufferBytes,
+      largeBytes: (cacheBytes * 3) / 8,
+      smallBytes: cacheBytes / 16,
+    }),
+  ];
+}
+
+function readLeveldbSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
+  return readSettings("leveldb", options.settings, settingSpecs(options.cacheBytes));
 }
 
 async function openLeveldb(

@@ -124,6 +124,14 @@ export const lmdbModule: EngineModule = {
     maxKeyBytes: LMDB_KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
+  settings: () => SETTINGS,
+  profiles: () => [
+    {
+      name: "no-read-ahead",
+      why: "random reads beyond the memory load fewer pages, but scans wait for each page",
+      settings: { readAhead: false },
+    },
+  ],
   defaults: () => readSettings("lmdb", {}, SETTINGS),
   async open(options) {
     const { readAhead } = readSettings("lmdb", options.settings, SETTINGS);
@@ -333,8 +341,12 @@ class LmdbReader extends LmdbEngine {
 const READERS_MAX = 8192;
 
 const SETTINGS = {
-  /** Whether a page fault reads the pages behind it too: good for scans, bad beyond the memory. */
-  readAhead: { kind: "boolean", default: true },
+  readAhead: {
+    kind: "boolean",
+    default: true,
+    defaultText: "`true`; `choose` turns it off where the data exceed the memory",
+    meaning: "reads from the device also load the following pages",
+  },
 } as const;
 
 interface LmdbFlags {

@@ -31,6 +31,7 @@ import {
   type Engine,
   type EngineModule,
   type EngineOptions,
+  type EngineProfile,
   type EngineStats,
   KEY_BYTES_MAX,
   type MaybePromise,
@@ -39,6 +40,7 @@ import {
   type Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
+import { memtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
 import { scanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
@@ -120,6 +122,8 @@ export const rocksdbModule: EngineModule = {
     maxKeyBytes: KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
+  settings: settingSpecs,
+  profiles,
   defaults: (cacheBytes) => readRocksSettings({ cacheBytes, settings: {} }),
   async open(options) {
     const native = rocksOptions(options);
@@ -163,17 +167,46 @@ const SIZE_BYTES_MAX = 0xffff_ffff;
 /** The package gives each memtable a quarter of its budget, and allows six. */
 const MEMTABLES_PER_BUDGET = 6 / 4;
 
-function readRocksSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
-  return readSettings("rocksdb", options.settings, {
-    compression: { kind: "boolean", default: true },
-    walCompression: { kind: "boolean", default: true },
+function settingSpecs(cacheBytes: number) {
+  return {
+    compression: {
+      kind: "boolean",
+      default: true,
+      rangeNote: "`false` only with `memtableBytes` 0",
+      meaning: "ZSTD for blocks",
+    },
+    walCompression: { kind: "boolean", default: true, meaning: "compresses the write-ahead log" },
     memtableBytes: {
       kind: "integer",
-      default: Math.min(SIZE_BYTES_MAX, Math.max(MIB, Math.floor(options.cacheBytes / 2))),
+      default: Math.min(SIZE_BYTES_MAX, Math.max(MIB, Math.floor(cacheBytes / 2))),
       min: 0,
       max: SIZE_BYTES_MAX,
+      defaultText: "half of `cacheBytes`, at least 1 MiB",
+      rangeNote: "0 for RocksDB's own memtables",
+      meaning: "memory for all memtables",
     },
-  });
+  } as const;
+}
+
+/** None turns `compression` off, since the memtables would then ignore the budget. */
+function profiles(cacheBytes: number): EngineProfile[] {
+  return [
+    {
+      name: "no-wal-compression",
+      why: "writes need less processor time, but data that compress make a longer log",
+      settings: { walCompression: false },
+    },
+    ...memtableProfiles({
+      setting: "memtableBytes",
+      range: { ...settingSpecs(cacheBytes).memtableBytes, min: MIB },
+      largeBytes: (cacheBytes * 3) / 4,
+      smallBytes: cacheBytes / 8,
+    }),
+  ];
+}
+
+function readRocksSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
+  return readSettings("rocksdb", options.settings, settingSpecs(options.cacheBytes));
 }
 
 /** Divides the budget as described at the top of this file. */

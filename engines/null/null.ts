@@ -51,8 +51,20 @@ const SCAN_RECORDS_DEFAULT = 100;
 const CHUNK_RECORDS_MAX = 256;
 
 const SETTINGS = {
-  valueBytes: { kind: "integer", default: 100, min: 0, max: VALUE_BYTES_MIN_SUPPORTED },
-  scanRecords: { kind: "integer", default: SCAN_RECORDS_DEFAULT, min: 0, max: 1_000_000 },
+  valueBytes: {
+    kind: "integer",
+    default: 100,
+    min: 0,
+    max: VALUE_BYTES_MIN_SUPPORTED,
+    meaning: "size of the value that every read returns",
+  },
+  scanRecords: {
+    kind: "integer",
+    default: SCAN_RECORDS_DEFAULT,
+    min: 0,
+    max: 1_000_000,
+    meaning: "records that a scan without a limit returns",
+  },
 } as const;
 
 /** A chunk with `count` copies of one record. */
@@ -188,6 +200,7 @@ export const nullModule: EngineModule = {
   description: "keeps nothing and answers at once: measures the harness",
   version: () => "1",
   supports,
+  settings: () => SETTINGS,
   defaults: () => readSettings(NAME, {}, SETTINGS),
   open: async (options) => new NullEngine(options),
   attach: (handle) => {

@@ -1,18 +1,63 @@
 // docs/settings.md against the engines: each of them has the settings of the table, and no other.
+// `npm run -s settings:record` rewrites its tables from the declarations.
 
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { profileWords, settingRangeText, settingValueText } from "../../bench/cli/settings-text.ts";
 import { parseEngineSetting } from "../../bench/quantity.ts";
+import { declaredProfiles, declaredSettings } from "../../engines/declarations.ts";
 import { EngineError } from "../../engines/errors.ts";
+import { settingDefault } from "../../engines/options.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { inTempDir } from "../engines/support/stores.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const page = fs.readFileSync(path.join(ROOT, "docs", "settings.md"), "utf8");
-const rows = [...page.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm)];
+const PAGE = path.join(ROOT, "docs", "settings.md");
+const CACHE_BYTES = 2 ** 25;
+const modules = await Promise.all(engineNames().map(loadEngine));
+
+const settingRows = modules.flatMap((module) =>
+  Object.entries(declaredSettings(module, CACHE_BYTES)).map(([name, spec]) => [
+    `\`${module.name}\``,
+    `\`${name}\``,
+    spec.defaultText ?? settingValueText(name, settingDefault(spec)),
+    settingRangeText(name, spec),
+    spec.meaning,
+  ]),
+);
+
+const profileRows = modules.flatMap((module) =>
+  declaredProfiles(module, CACHE_BYTES).map((profile) => [
+    `\`${module.name}\``,
+    `\`${profile.name}\``,
+    `\`${profileWords(profile).join(" ")}\``,
+    profile.why,
+  ]),
+);
+
+/** Replaces the rows of the table whose header begins with these words. */
+function withRows(text: string, header: string, cells: readonly string[][]): string {
+  const lines = text.split("\n");
+  const first = lines.findIndex((line) => line.startsWith(header)) + 2;
+  expect(first, header).toBeGreaterThan(1);
+  const written = cells.map(
+    (row) => `|${row.map((cell) => (cell ? ` ${cell} ` : " ")).join("|")}|`,
+  );
+  return lines.toSpliced(first, lines.indexOf("", first) - first, ...written).join("\n");
+}
+
+const withSettings = withRows(fs.readFileSync(PAGE, "utf8"), "| engine | setting |", settingRows);
+const page = withRows(withSettings, "| engine | profile |", profileRows);
+const rows = [
+  ...withSettings.split("\n## ")[0]!.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm),
+];
+
+test("the tables are as declared; else run `npm run -s settings:record`", async () => {
+  await expect(page).toMatchFileSnapshot(PAGE);
+});
 
 /** As the refusal of a name that no engine has lists them; undefined: its package is absent. */
 async function settingsOf(engine: string): Promise<string[] | undefined> {
@@ -43,7 +88,7 @@ function defaultIn(name: string, text: string): unknown {
 }
 
 test.each(engineNames())("the defaults of %s", async (engine) => {
-  const defaults = (await loadEngine(engine)).defaults?.(2 ** 25) ?? {};
+  const defaults = (await loadEngine(engine)).defaults?.(CACHE_BYTES) ?? {};
   const listed = rows.filter(([, of]) => of === engine);
   expect(Object.keys(defaults).sort()).toEqual(listed.map(([, , name]) => name!).sort());
   for (const [, , name, text] of listed) {
@@ -55,4 +100,5 @@ test.each(engineNames())("the defaults of %s", async (engine) => {
 test("the help of engines says where they stand", async () => {
   const { out } = await cli("engines", "--help", "--all");
   expect(out).toContain("docs/settings.md");
+  expect(out).toContain("`ringbench settings`");
 });

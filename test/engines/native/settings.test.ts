@@ -3,8 +3,8 @@ import { EngineError } from "../../../engines/errors.ts";
 import { readSettings } from "../../../engines/options.ts";
 
 const SPECS = {
-  compression: { kind: "boolean", default: true },
-  bytes: { kind: "integer", default: 10, min: 1, max: 100 },
+  compression: { kind: "boolean", default: true, meaning: "compresses" },
+  bytes: { kind: "integer", default: 10, min: 1, max: 100, meaning: "a size" },
 } as const;
 
 test("defaults stand where nothing was given", () => {

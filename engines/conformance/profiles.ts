@@ -1,0 +1,64 @@
+// The case of the profiles that a module declares.
+
+import { declaredProfiles, declaredSettings, malformedDeclaration } from "../declarations.ts";
+import type { EngineProfile, SettingSpecs } from "../engine.ts";
+import { readSettings } from "../options.ts";
+import { encodeText } from "./bytes.ts";
+import type { CaseContext, ConformanceCase } from "./case.ts";
+import { ConformanceFailure, describeError, expect, expectBytes } from "./expect.ts";
+
+const PROFILES_MAX = 8;
+
+function expectDeclared({ name, why, settings }: EngineProfile, specs: SettingSpecs): void {
+  expect(/^[A-Za-z0-9-]+$/.test(name), () => "its name must be letters, digits and hyphens");
+  expect(why.trim() !== "", () => "`why` is empty; say which traffic it helps and what it costs");
+  expect(Object.keys(settings).length > 0, () => "it changes no setting");
+  for (const setting of Object.keys(settings)) {
+    expect(Object.hasOwn(specs, setting), () => `\`settings()\` does not declare ${setting}`);
+  }
+}
+
+async function expectRecordKept(context: CaseContext, { settings }: EngineProfile): Promise<void> {
+  const dir = context.newDir();
+  const [key, value] = [encodeText("key"), encodeText("value")];
+  const engine = await context.open(dir, { settings });
+  await engine.put(key, value);
+  if (!context.supports.persistent) return engine.close();
+  expectBytes(await engine.get(key), value, "get after put");
+  await engine.close();
+  const again = await context.open(dir, { settings });
+  expectBytes(await again.get(key), value, "get after close and open");
+  await again.close();
+}
+
+export const profilesCases: readonly ConformanceCase[] = [
+  {
+    name: "profiles: each has a name, a reason and declared settings, and keeps a record",
+    rule: "profiles",
+    needs: [],
+    async run(context) {
+      const { module } = context;
+      const { cacheBytes } = context.engineOptions(context.newDir());
+      const wrong = malformedDeclaration(module, cacheBytes);
+      expect(wrong === undefined, () => `with a cache of ${cacheBytes} bytes, ${wrong}`);
+      const specs = declaredSettings(module, cacheBytes);
+      const profiles = declaredProfiles(module, cacheBytes);
+      const names = profiles.map(({ name }) => name);
+      expect(
+        names.length <= PROFILES_MAX,
+        () => `there are ${names.length} profiles; keep the ${PROFILES_MAX} that help most`,
+      );
+      const twice = names.find((name, i) => names.indexOf(name) < i);
+      expect(twice === undefined, () => `two profiles are named ${twice}`);
+      for (const profile of profiles) {
+        try {
+          expectDeclared(profile, specs);
+          readSettings(module.name, profile.settings, specs);
+          await expectRecordKept(context, profile);
+        } catch (error) {
+          throw new ConformanceFailure(`profile "${profile.name}": ${describeError(error)}`);
+        }
+      }
+    },
+  },
+];

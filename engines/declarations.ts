@@ -1,0 +1,99 @@
+// The settings and profiles that the module of an engine declares.
+//
+// A user's module may have a field of its own named `settings` or `profiles`. Only a function is a
+// declaration, so they are read through this file.
+
+import type { EngineModule, EngineProfile, SettingSpecs } from "./engine.ts";
+import { firstLine } from "./user-module.ts";
+
+export function declaredSettings(module: EngineModule, cacheBytes: number): SettingSpecs {
+  return typeof module.settings === "function" ? module.settings(cacheBytes) : {};
+}
+
+export function declaredProfiles(
+  module: EngineModule,
+  cacheBytes: number,
+): readonly EngineProfile[] {
+  return typeof module.profiles === "function" ? module.profiles(cacheBytes) : [];
+}
+
+/** The first declaration that has not the shape of its type, with the cure; else undefined. */
+export function malformedDeclaration(module: EngineModule, cacheBytes: number): string | undefined {
+  const checks = {
+    settings: () => wrongSettings(declaredSettings(module, cacheBytes)),
+    profiles: () => wrongProfiles(declaredProfiles(module, cacheBytes)),
+  };
+  for (const [method, check] of Object.entries(checks)) {
+    try {
+      const wrong = check();
+      if (wrong !== undefined) return wrong;
+    } catch (error) {
+      return `\`${method}(${cacheBytes})\` throws "${firstLine(error)}"; let it take any cache`;
+    }
+  }
+  return undefined;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function hasFields(value: unknown): value is Fields {
+  if (typeof value !== "object" || value === null) return false;
+  return !Array.isArray(value) && !(value instanceof Promise) && !(value instanceof Map);
+}
+
+function wrongSettings(specs: unknown): string | undefined {
+  if (!hasFields(specs)) return "`settings()` must return an object with the settings by name";
+  for (const [name, spec] of Object.entries(specs)) {
+    if (!hasFields(spec)) return `setting ${name} must be an object: { kind, default, meaning }`;
+    const need = needOfKind(spec) ?? needOfWords(spec);
+    if (need !== undefined) return `setting ${name} needs ${need}`;
+  }
+  return undefined;
+}
+
+function needOfKind({ kind, default: value, min, max, values }: Fields): string | undefined {
+  switch (kind) {
+    case "boolean":
+      return typeof value === "boolean" ? undefined : "true or false as `default`";
+    case "module":
+      return typeof value === "string" ? undefined : "a string as `default`";
+    case "choice": {
+      const isList = Array.isArray(values) && values.every((each) => typeof each === "string");
+      return isList && values.length > 0 ? undefined : "strings as `values`, the default first";
+    }
+    case "integer": {
+      if (![value, min, max].every(Number.isInteger)) {
+        return "whole numbers as `default`, `min` and `max`";
+      }
+      const isWithin = Number(min) <= Number(value) && Number(value) <= Number(max);
+      return isWithin ? undefined : `a \`default\` from ${min} to ${max}, not ${value}`;
+    }
+    default:
+      return `"boolean", "integer", "choice" or "module" as \`kind\`, not ${String(kind)}`;
+  }
+}
+
+function needOfWords({ meaning, defaultText = "", rangeNote = "" }: Fields): string | undefined {
+  if (typeof meaning !== "string" || meaning.trim() === "") return "a `meaning`: say what it does";
+  if (typeof defaultText !== "string") return "a string as `defaultText`, or none";
+  return typeof rangeNote === "string" ? undefined : "a string as `rangeNote`, or none";
+}
+
+function wrongProfiles(profiles: unknown): string | undefined {
+  if (!Array.isArray(profiles)) return "`profiles()` must return an array";
+  for (const [i, profile] of profiles.entries()) {
+    if (!hasFields(profile) || typeof profile.name !== "string") {
+      return `profile ${i + 1} needs a \`name\`: write { name, why, settings }`;
+    }
+    const { name, why, settings } = profile;
+    if (typeof why !== "string") return `profile ${name} needs a \`why\`: say what it helps`;
+    if (!hasFields(settings) || !Object.values(settings).every(isSettingValue)) {
+      return `profile ${name} needs \`settings\`: an object of strings, numbers and booleans`;
+    }
+  }
+  return undefined;
+}
+
+function isSettingValue(value: unknown): boolean {
+  return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
+}

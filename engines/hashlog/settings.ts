@@ -1,0 +1,34 @@
+// The settings of the engine, and its profiles.
+
+import type { EngineProfile } from "../engine.ts";
+
+export const HASHLOG_SETTINGS = {
+  segmentSizeBytes: {
+    kind: "integer",
+    default: 128 * 1024 * 1024,
+    min: 64 * 1024,
+    max: 1024 * 1024 * 1024,
+    meaning: "largest segment file",
+  },
+  autoMerge: {
+    kind: "boolean",
+    default: true,
+    meaning: "`false`: dead records are only removed by `compact()`",
+  },
+  spacePercentMax: {
+    kind: "integer",
+    default: 150,
+    min: 125,
+    max: 10_000,
+    rangeNote: "only with `autoMerge`",
+    meaning: "bytes on disk per 100 live bytes, above which segments are merged",
+  },
+} as const;
+
+export const HASHLOG_PROFILES: readonly EngineProfile[] = [
+  {
+    name: "more-space",
+    why: "merges copy less for each overwrite, but the store takes up to twice as much disk",
+    settings: { spacePercentMax: 300 },
+  },
+];

@@ -1,0 +1,31 @@
+// The two profiles that all log-structured merge trees have.
+
+import type { EngineProfile } from "./engine.ts";
+
+/** The sizes of a setting for memtables, which share the cache with the blocks that are read. */
+interface MemtableSizes {
+  readonly setting: string;
+  readonly range: { readonly default: number; readonly min: number; readonly max: number };
+  readonly largeBytes: number;
+  readonly smallBytes: number;
+}
+
+/** Each is left out if, within the range, it is not larger or smaller than the default. */
+export function memtableProfiles(sizes: MemtableSizes): EngineProfile[] {
+  const { setting, range } = sizes;
+  const within = (bytes: number) => Math.min(range.max, Math.max(range.min, Math.floor(bytes)));
+  const large = {
+    name: "large-memtables",
+    why: "writes cause fewer flushes and merges, but less of the cache is left for reads",
+    settings: { [setting]: within(sizes.largeBytes) },
+  };
+  const small = {
+    name: "small-memtables",
+    why: "more of the cache is left for reads, but writes cause more flushes and merges",
+    settings: { [setting]: within(sizes.smallBytes) },
+  };
+  return [
+    ...(within(sizes.largeBytes) > range.default ? [large] : []),
+    ...(within(sizes.smallBytes) < range.default ? [small] : []),
+  ];
+}
