@@ -124,11 +124,6 @@ export interface EngineOptions {
    * a simulation is repeatable.
    */
   readonly background: "worker" | "inline";
-  /**
-   * `low`: where cores are scarce, the threads of long work give way to others, so that a server
-   * goes on answering. Only on Linux, where a thread has a priority of its own. Default: `normal`.
-   */
-  readonly backgroundPriority?: "normal" | "low";
   /** Measures stalls and latencies for `stats`; stored data does not depend on it. */
   readonly clock: Clock;
   /** Called when background work and stalls begin and end. It must not call the engine. */

@@ -182,8 +182,7 @@ export class NodeProcess {
     const isOfUsers = this.#keyspaces.some((keyspace) => keyspace.name === name);
     const settings = isOfUsers ? engineSettings : {};
     const options = { dir, durability, cacheBytes, settings, scratch };
-    const serving = { writeGrouping: "tick", backgroundPriority: "low" } as const;
-    const opened = await engine.open(completeOptions({ ...options, ...serving }));
+    const opened = await engine.open(completeOptions({ ...options, writeGrouping: "tick" }));
     if (isOfUsers) this.#engines.set(name, opened);
     return opened;
   };

@@ -10,7 +10,6 @@
 
 import { getCompileCacheDir } from "node:module";
 import { Worker } from "node:worker_threads";
-import type { EngineOptions } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
 import { turn } from "../storage/machine.ts";
@@ -93,12 +92,7 @@ interface Pending {
 // which the first has no time, and is started by the first of them.
 
 export class WorkerBackground implements Background {
-  readonly #threads: readonly [JobThread, JobThread];
-
-  constructor(priority: EngineOptions["backgroundPriority"] = "normal") {
-    const isLow = priority === "low";
-    this.#threads = [new JobThread(isLow), new JobThread(isLow)];
-  }
+  readonly #threads = [new JobThread(), new JobThread()] as const;
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
@@ -117,16 +111,11 @@ export class WorkerBackground implements Background {
 }
 
 class JobThread implements Background {
-  readonly #isLow: boolean;
   #worker: Worker | undefined;
   /** Settles with the first message of the thread, or its end. */
   #loaded: Promise<void> = Promise.resolve();
   readonly #pending = new Map<number, Pending>();
   #lastNumber = 0;
-
-  constructor(isLow: boolean) {
-    this.#isLow = isLow;
-  }
 
   get jobCount(): number {
     return this.#pending.size;
@@ -164,7 +153,6 @@ class JobThread implements Background {
     const worker = new Worker(new URL("./worker-thread.ts", import.meta.url), {
       name: "ringbench-lsm",
       env: environment(),
-      workerData: { isLow: this.#isLow },
       // A job leaves little garbage, but its buffers are freed with it: frequent collections keep
       // memory low. By default 50 MB would accumulate.
       resourceLimits: { maxYoungGenerationSizeMb: 8 },

@@ -90,9 +90,7 @@ export const lsmModule: EngineModule = {
     const lock = claimFolder(fileSystem, dir, LSM_IDENTITY, errorIfMissing);
     // A worker thread can only use the real file system.
     const isInline = options.background === "inline" || fileSystem !== nodeFileSystem;
-    const background = isInline
-      ? new InlineBackground(fileSystem)
-      : new WorkerBackground(options.backgroundPriority);
+    const background = isInline ? new InlineBackground(fileSystem) : new WorkerBackground();
     try {
       return new Lsm(options, settings, lock, background);
     } catch (error) {

@@ -4,8 +4,7 @@
 // brings new requests.
 
 import assert from "node:assert";
-import os from "node:os";
-import { parentPort, workerData } from "node:worker_threads";
+import { parentPort } from "node:worker_threads";
 import { ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
 import { nodeFileSystem, turn } from "../storage/machine.ts";
@@ -22,19 +21,6 @@ const TURN_BYTES = 256 * 1024;
 
 const waiting: JobRequest[] = [];
 let isWorking = false;
-
-/** A thread that is this much nicer than another gets a tenth of their core. */
-const NICER_BY = 10;
-
-/** On Linux the priority is that of the calling thread; elsewhere it is that of the process. */
-function giveWay(): void {
-  if (process.platform !== "linux") return;
-  try {
-    os.setPriority(Math.min(os.constants.priority.PRIORITY_LOW, os.getPriority() + NICER_BY));
-  } catch {
-    // A sandbox may refuse it, and the jobs are done all the same.
-  }
-}
 
 function tell(report: JobReport): void {
   port!.postMessage(report);
@@ -112,5 +98,4 @@ port.on("message", async (request: JobRequest) => {
   isWorking = false;
 });
 
-if (workerData.isLow) giveWay();
 tell({ kind: "loaded" });

@@ -2,8 +2,6 @@
 // flushes has none. Method: writes with a turn of the event loop after each, in which Node reports
 // a new thread.
 
-import fs from "node:fs";
-import os from "node:os";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
@@ -40,41 +38,12 @@ async function beginnings(dir: string, writes: number) {
   return began;
 }
 
-/** The threads of this process that are nicer than this one. */
-function nicerThreads(): string[] {
-  return fs.readdirSync("/proc/self/task").filter((thread) => {
-    try {
-      return os.getPriority(Number(thread)) > os.getPriority();
-    } catch {
-      return false; // It has ended.
-    }
-  });
-}
-
 describe("the thread of lsm", () => {
   it("starts before the first memtable is full", async () => {
     await inTempDir(async (dir) => {
       const { thread, flush } = await beginnings(path.join(dir, "store"), 100);
       expect(thread).toBeGreaterThan(30);
       expect(thread).toBeLessThan(flush! - 5);
-    });
-  });
-
-  it.each(["normal", "low"] as const)("has the priority %s", async (backgroundPriority) => {
-    if (process.platform !== "linux") return;
-    await inTempDir(async (dir) => {
-      const before = os.getPriority();
-      const options = { dir: path.join(dir, "store"), backgroundPriority };
-      const engine = await openTiny(nodeFileSystem, { ...options, background: "worker" });
-      try {
-        await engine.put(bytes("key"), VALUE);
-        await engine.compact?.();
-        const isLower = backgroundPriority === "low" && before < os.constants.priority.PRIORITY_LOW;
-        expect(nicerThreads().length > 0).toBe(isLower);
-        expect(os.getPriority()).toBe(before);
-      } finally {
-        await engine.close();
-      }
     });
   });
 
