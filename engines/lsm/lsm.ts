@@ -328,6 +328,7 @@ class Lsm implements Engine {
     } finally {
       this.#tree.close(writer.failure === undefined);
       this.#lock.release();
+      await this.#tree.files.freed;
     }
   }
 

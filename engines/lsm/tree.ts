@@ -375,6 +375,7 @@ class TreeFiles {
   readonly values: ValueFiles;
   /** The folder has this format, or a newer one. */
   #format = LSM_IDENTITY.format;
+  #freed = Promise.resolve();
   #isClosed = false;
   /** Unused images: the runtime frees shared memory late, and zeroes new memory. */
   readonly #spareImages: LogImage[] = [];
@@ -460,10 +461,25 @@ class TreeFiles {
   /** The value files that only this table pointed to go with it. */
   #dropTable(table: Table): void {
     this.#tables.delete(table);
-    ignoreIoErrors(() => table.file.closeSync());
-    for (const file of [table.file, ...this.values.release(table.facts.valueUses)]) {
+    this.#discard(table.file);
+    for (const file of this.values.release(table.facts.valueUses)) this.#removeFile(file);
+  }
+
+  /** Removes an open file. Its blocks are freed on another thread, so that this one answers on. */
+  #discard(file: File): void {
+    if (file.close === undefined || this.#isClosed || this.#options.background === "inline") {
+      ignoreIoErrors(() => file.closeSync());
       this.#removeFile(file);
+      return;
     }
+    this.#removeFile(file);
+    const closed = Promise.allSettled([this.#freed, file.close()]);
+    this.#freed = closed.then(() => {});
+  }
+
+  /** Resolves when the files that were removed so far are closed. It never rejects. */
+  get freed(): Promise<void> {
+    return this.#freed;
   }
 
   /** Removes a file that is in no manifest; if that fails, the next open does it. */
@@ -507,10 +523,7 @@ class TreeFiles {
 
   /** Removes a log whose records are in a table, after any running sync of it. */
   removeLog({ log }: Memtable): void {
-    const close = (): void => {
-      ignoreIoErrors(() => log.file.closeSync());
-      this.#removeFile(log.file);
-    };
+    const close = (): void => this.#discard(log.file);
     const syncing = this.#writer.forget(log.file);
     if (syncing === undefined) close();
     else syncing.then(close, close);

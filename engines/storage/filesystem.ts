@@ -30,6 +30,11 @@ export interface File {
   truncateSync(sizeBytes: number): void;
   sizeSync(): number;
   closeSync(): void;
+  /**
+   * Closes in the same way on another thread. The last close of a file without a name frees its
+   * blocks (unlink(2)), which can take a tenth of a second.
+   */
+  close?(): Promise<void>;
 }
 
 /** How `open` treats the file: `read` must exist; `create` must not; `write` may. */

@@ -134,12 +134,24 @@ class NodeFile implements File {
   }
 
   closeSync(): void {
-    if (!this.#open) return;
+    if (this.#end()) fs.closeSync(this.#fd);
+  }
+
+  async close(): Promise<void> {
+    if (!this.#end()) return;
+    await new Promise<void>((resolve, reject) => {
+      fs.close(this.#fd, (error) => (error ? reject(error) : resolve()));
+    });
+  }
+
+  /** Returns whether it was open. */
+  #end(): boolean {
+    if (!this.#open) return false;
     this.#open = false;
     // An error leaves what a crash leaves.
     ignoreIoErrors(() => this.#tail?.trim());
     this.#tail = undefined;
-    fs.closeSync(this.#fd);
+    return true;
   }
 }
 

@@ -3,7 +3,8 @@
 // a new thread.
 
 import path from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import type { File } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
@@ -45,6 +46,32 @@ describe("the thread of lsm", () => {
       expect(thread).toBeGreaterThan(30);
       expect(thread).toBeLessThan(flush! - 5);
     });
+  });
+
+  it("leaves it to others to free the blocks of removed files", async () => {
+    const [open, removedWhileOpen] = [new Set<File>(), new Set<string>()];
+    const { openSync, removeSync } = nodeFileSystem;
+    vi.spyOn(nodeFileSystem, "openSync").mockImplementation((name, mode) => {
+      const file = openSync(name, mode);
+      const [close, closeSync] = [file.close!.bind(file), file.closeSync.bind(file)];
+      open.add(file);
+      file.close = () => close().then(() => void open.delete(file));
+      file.closeSync = () => void (open.delete(file) && closeSync());
+      return file;
+    });
+    vi.spyOn(nodeFileSystem, "removeSync").mockImplementation((name) => {
+      if ([...open].some((file) => file.path === name)) removedWhileOpen.add(path.extname(name));
+      removeSync(name);
+    });
+    onTestFinished(() => void vi.restoreAllMocks());
+    await inTempDir(async (dir) => {
+      const engine = await openTiny(nodeFileSystem, { dir, background: "worker" });
+      for (let i = 0; i < 200; i++) await engine.put(bytes(`key ${i % 70}`), VALUE);
+      await engine.compact();
+      await engine.close();
+      expect([...open]).toEqual([]);
+    });
+    expect([...removedWhileOpen].sort()).toEqual([".log", ".sst"]);
   });
 
   it("does not start for a store that stays small", async () => {
