@@ -100,7 +100,7 @@ export function rivalsOf(
 }
 
 /** `1.01 to 5.75`: between which factors the lead is. */
-export function rangeOf({ ciPercent }: OrderedPair): string {
+export function rangeOf({ ciPercent }: Pick<OrderedPair, "ciPercent">): string {
   return ciPercent.map((percent) => formatDigits(leadOf(percent))).join(" to ");
 }
 

@@ -72,6 +72,27 @@ const pointSchema = z.object({
   deviceBytesRead: z.number().optional(),
 });
 
+const growthSchema = z.object({
+  /** The two sizes at which the figures were measured. */
+  fromDataBytes: z.number().positive(),
+  toDataBytes: z.number().positive(),
+  rows: z.array(
+    z.object({
+      engine: z.string(),
+      /** What each GiB of data adds to these figures. */
+      perGiB: rowSchema.pick({ peakMemoryBytes: true, diskBytes: true, reopenMs: true }),
+    }),
+  ),
+});
+
+const sizesSchema = z.object({
+  dataBytes: z.number().positive(),
+  memoryBytes: z.number().positive(),
+  cacheBytes: z.number().nonnegative(),
+});
+
+const scaleSchema = z.object({ asked: sizesSchema, measured: sizesSchema });
+
 export const choiceSchema = z.object({
   answer: z.object({
     /** The best engine, and those equal to it; empty if none surely meets the wishes. */
@@ -92,10 +113,16 @@ export const choiceSchema = z.object({
   starts: z.int().nonnegative(),
   /** Throughput by the size of the memory; absent for a single size. */
   curve: z.array(pointSchema).optional(),
+  /** How the costs grow with the data; absent where only one size was measured. */
+  growth: growthSchema.optional(),
+  /** Present if less data stood for what was asked. All figures are those of the smaller store. */
+  scale: scaleSchema.optional(),
 });
 
 export type OrderedPair = z.infer<typeof pairSchema>;
 export type ChoiceRow = z.infer<typeof rowSchema>;
 export type JudgedWish = z.infer<typeof judgedWishSchema>;
 export type CurvePoint = z.infer<typeof pointSchema>;
+export type Growth = z.infer<typeof growthSchema>;
+export type Scale = z.infer<typeof scaleSchema>;
 export type Choice = z.infer<typeof choiceSchema>;

@@ -456,10 +456,10 @@ export const environmentSchema = z.object({
   warnings: z.array(z.string()),
 });
 
-/** Which quorum to take, in sentences. */
+/** Which quorum or which settings to take, in sentences. */
 export const answerSchema = z.object({
   text: z.string(),
-  /** What the quorum costs, promises and survives. */
+  /** What the quorum costs, promises and survives; how to use the settings. */
   about: z.array(z.string()),
   /** Why others will not do, a line each. */
   others: z.array(z.string()),
@@ -512,7 +512,7 @@ export const resultSchema = z.object({
   choices: z.record(z.string(), choiceSchema).optional(),
   /** What the experiment claims, judged by the rows; absent where it claims nothing. */
   claims: z.array(claimSchema).optional(),
-  /** The answer to what was asked of quorums; absent where nothing was. */
+  /** The answer to what was asked of quorums or settings; absent where nothing was. */
   answer: answerSchema.optional(),
 });
 

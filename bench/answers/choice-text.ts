@@ -2,6 +2,7 @@
 
 import type { Choice } from "../../reports/choice.ts";
 import { figuresIn } from "../../reports/choice-figures.ts";
+import { growthTable } from "../../reports/choice-growth.ts";
 import { answerNotes, choiceReasons, labelOf } from "../../reports/choice-sentences.ts";
 import { ABSENT, alignCells, formatBytes, formatRate } from "../../reports/format.ts";
 
@@ -29,7 +30,9 @@ export function choiceText(choice: Choice): string {
   ];
   const top = [answer.text, ...answerNotes([choice]), ""];
   const below = [...choiceReasons(choice), notes.join(" "), ...curveLines(choice)];
-  const parts = [...top, ...table, "", ...below, ""];
+  const growth = growthTable(choice);
+  const grown = growth === undefined ? [] : ["", ...alignCells(growth.cells), growth.note];
+  const parts = [...top, ...table, "", ...below, ...grown, ""];
   return parts.join("\n").replaceAll("\u202f", " ");
 }
 

@@ -8,13 +8,13 @@ import { histogramOf, sum } from "../agents/merge-generators.ts";
 import { mergeCosts } from "../measure/costs.ts";
 import { withoutPasswords } from "../without-passwords.ts";
 import { answerOf } from "./answer.ts";
-import { type Ordering, order } from "./ordering.ts";
+import { order, type Samples } from "./ordering.ts";
 import type { EngineRecord, StartFigures } from "./starts.ts";
 import { steadinessOfStarts } from "./steady.ts";
 import type { Wish } from "./wishes.ts";
 
 /** Probability that any pair is ordered wrongly, over all looks. */
-const ERROR = 0.01;
+export const ERROR = 0.01;
 
 interface ChoiceOptions {
   /** The workload that the choice is for. */
@@ -44,7 +44,7 @@ export function choiceOf(all: readonly EngineRecord[], options: ChoiceOptions): 
     const misses = judged.filter(({ verdict }) => verdict === "broken").map(({ wish }) => wish);
     return { ...row, wishes: judged, ...(misses.length > 0 && { misses }) };
   });
-  const ordering = orderingOf(records, workload, errorShare);
+  const ordering = order(samplesOf(records, workload), ERROR * errorShare);
   const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
   return {
     answer: answerOf(sorted, ordering, wishes),
@@ -67,16 +67,13 @@ function isStore({ supports }: EngineRecord): boolean {
   return supports?.persistent !== false;
 }
 
-function orderingOf(
-  records: readonly EngineRecord[],
-  workload: string,
-  errorShare: number,
-): Ordering {
+/** The rate of each start, by the names of the engines that have figures. */
+export function samplesOf(records: readonly EngineRecord[], workload: string): Samples {
   const left = records.filter((record) => whyNot(record, workload) === undefined);
   const samples = left.map(({ engine, starts }) => {
     return [engine.name, rowsOf(starts, workload).map(rateOf)] as const;
   });
-  return order(new Map(samples), ERROR * errorShare);
+  return new Map(samples);
 }
 
 function rowsOf(starts: readonly StartFigures[], workload: string): Row[] {
@@ -112,7 +109,7 @@ function whyNot({ starts, failure }: EngineRecord, workload: string): string | u
   return `${Math.ceil(100 * share)} % of the reads found no record`;
 }
 
-function rowOf(record: EngineRecord, workload: string): ChoiceRow {
+export function rowOf(record: EngineRecord, workload: string): ChoiceRow {
   const { engine, starts } = record;
   const { address } = engine.server?.store ?? {};
   const name = { engine: engine.name };

@@ -32,9 +32,14 @@ export function shapeOf(isWriting: boolean, seconds: number): StartShape {
 /** Time for a new process to begin, and for its engine to open a folder. */
 const OPENING_SECONDS = 1;
 
+/** Estimates one start of one engine. */
+export function startMs({ warmupSeconds, seconds }: StartShape): number {
+  return 1000 * (OPENING_SECONDS + warmupSeconds + seconds);
+}
+
 /** Estimates the fewest starts of one engine that tell anything, after one to wear the store in. */
-export function leastMs({ warmupSeconds, seconds }: StartShape): number {
-  return 1000 * (1 + STARTS_MIN) * (OPENING_SECONDS + warmupSeconds + seconds);
+export function leastMs(shape: StartShape): number {
+  return (1 + STARTS_MIN) * startMs(shape);
 }
 
 /**
@@ -62,11 +67,15 @@ export async function measureHarness(
  */
 const EARLY_ERROR_SHARE = 0.2;
 
-interface MeasureOptions {
+export type Starts = Pick<SideBySide, "records" | "load" | "start">;
+
+export interface MeasureOptions {
   /** Whether the engines are told apart, so that it may end early. */
   readonly isDecided: (records: readonly EngineRecord[], errorShare: number) => boolean;
-  /** Time after loading; four starts of each engine may take longer. */
+  /** Time after loading; the fewest starts may take longer. */
   readonly seconds: number;
+  /** Default: `STARTS_MIN`. */
+  readonly startsMin?: number;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Called after each start with the number of starts to come, and their time. */
@@ -81,8 +90,8 @@ interface Measured {
 
 /** Loads the records, and starts the engines until the time is up or they are told apart. */
 export async function measure(
-  run: SideBySide,
-  { isDecided, seconds, clock, signal, onPlan }: MeasureOptions,
+  run: Starts,
+  { isDecided, seconds, startsMin = STARTS_MIN, clock, signal, onPlan }: MeasureOptions,
 ): Promise<Measured> {
   const { records } = run;
   await run.load();
@@ -92,7 +101,7 @@ export async function measure(
     await run.start();
     if (records.every(({ failure }) => failure !== undefined)) break;
     const perStart = (clock.now() - startNs) / 1e9 / starts;
-    const wanted = Math.max(STARTS_MIN, Math.floor(seconds / perStart));
+    const wanted = Math.max(startsMin, Math.floor(seconds / perStart));
     if (starts >= wanted || signal.aborted) break;
     onPlan(wanted - starts, (wanted - starts) * perStart * 1000);
     if (hasLooked || starts < STARTS_MIN || starts < wanted / 2) continue;

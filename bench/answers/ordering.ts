@@ -11,28 +11,23 @@
 import assert from "node:assert";
 import type { Choice, OrderedPair } from "../../reports/choice.ts";
 import { COUNTS_FROM } from "../../reports/choice-sentences.ts";
-import { quantileOfT } from "../measure/distributions.ts";
+import { quantileOfNormal, quantileOfT } from "../measure/distributions.ts";
 
 export type Ordering = Pick<Choice, "pairs" | "equal" | "undecided">;
 
-/**
- * @param samples positive figures by store, all with the same starts, at least two
- * @param error probability that any of the pairs is ordered wrongly
- */
-export function order(samples: ReadonlyMap<string, readonly number[]>, error: number): Ordering {
+/** Positive figures by store, all with the same starts, at least two. */
+export type Samples = ReadonlyMap<string, readonly number[]>;
+
+/** @param error probability that any of the pairs is ordered wrongly */
+export function order(samples: Samples, error: number): Ordering {
   const names = [...samples.keys()];
   const logs = [...samples.values()].map((each) => each.map(Math.log));
-  const starts = logs[0]?.length ?? 0;
   const pairs: OrderedPair[] = [];
   const equal: [string, string][] = [];
   const undecided: [string, string][] = [];
   const pairCount = (names.length * (names.length - 1)) / 2;
   if (pairCount === 0) return { pairs, equal, undecided };
-  assert(starts > 1 && logs.every((each) => each.length === starts), "all have the same starts");
-  const degreesOfFreedom = (names.length - 1) * (starts - 1);
-  const deviation = Math.sqrt(residualSquares(logs) / degreesOfFreedom);
-  const reach =
-    quantileOfT(error / pairCount, degreesOfFreedom) * deviation * Math.sqrt(2 / starts);
+  const reach = reachOf(samples, error / pairCount);
   for (const [i, first] of names.entries()) {
     for (const [j, second] of names.entries()) {
       if (j <= i) continue;
@@ -47,6 +42,56 @@ export function order(samples: ReadonlyMap<string, readonly number[]>, error: nu
     }
   }
   return { pairs, equal, undecided };
+}
+
+/** How many times as fast one store is as another, which may be less than once. */
+export type Lead = Pick<OrderedPair, "ratio" | "ciPercent">;
+
+/** @param error probability that the true ratio is outside of the interval */
+export function leadOf(samples: Samples, store: string, over: string, error: number): Lead {
+  const [first, second] = [store, over].map((name) => mean(samples.get(name)!.map(Math.log)));
+  const difference = first! - second!;
+  const reach = reachOf(samples, error);
+  const ciPercent: Lead["ciPercent"] = [percent(difference - reach), percent(difference + reach)];
+  return { ratio: Math.exp(difference), ciPercent };
+}
+
+/** The standard deviation of the logarithm of a figure between starts; 0.05 is about 5 %. */
+export function deviationOf(samples: Samples): number {
+  const logs = [...samples.values()].map((each) => each.map(Math.log));
+  const starts = logs[0]!.length;
+  assert(starts > 1 && logs.every((each) => each.length === starts), "all have the same starts");
+  return Math.sqrt(residualSquares(logs) / (logs.length - 1) / (starts - 1));
+}
+
+/** Half the interval of a difference of logarithms. */
+function reachOf(samples: Samples, error: number): number {
+  const starts = samples.values().next().value!.length;
+  const t = quantileOfT(error, (samples.size - 1) * (starts - 1));
+  return t * deviationOf(samples) * Math.sqrt(2 / starts);
+}
+
+/** The share of comparisons that may miss the lead for which they were planned. */
+const MISSED_SHARE = 0.05;
+
+interface Sought {
+  readonly ratio: number;
+  readonly deviation: number;
+  readonly error: number;
+}
+
+/** How many starts of two stores show a true lead, within the limits given, which are inclusive. */
+export function startsToFind(
+  { ratio, deviation, error }: Sought,
+  min: number,
+  max: number,
+): number {
+  const luck = quantileOfNormal(2 * MISSED_SHARE);
+  for (let starts = min; starts < max; starts++) {
+    const needed = (quantileOfT(error, starts - 1) + luck) * deviation * Math.sqrt(2 / starts);
+    if (needed <= Math.log(ratio)) return starts;
+  }
+  return max;
 }
 
 /** Squares of what neither the store nor the start explains. */

@@ -78,6 +78,8 @@ export interface SideBySideOptions {
   readonly signal: AbortSignal;
   /** Called with what is under way, and the part of it that is done. */
   readonly onProgress: (what: string, part: number) => void;
+  /** Called before each engine is loaded, with the number of those to load, and of those done. */
+  readonly onLoading?: (done: number, all: number) => void;
 }
 
 /** The results of one start of one engine. */
@@ -125,10 +127,12 @@ export class SideBySide {
   }
 
   async load(): Promise<void> {
+    const fresh = this.records.filter(({ engine }) => engine.kept?.isWorn !== true);
     for (const [i, record] of this.records.entries()) {
       const { name, kept } = record.engine;
       record.changes = kept?.changes;
-      if (kept?.isWorn) continue;
+      if (!fresh.includes(record)) continue;
+      this.#options.onLoading?.(fresh.indexOf(record), fresh.length);
       const which = `${i + 1} of ${this.records.length}: ${name}`;
       const used = `starting ${which}`;
       await this.#run([record], kept?.changes === undefined ? `loading ${which}` : used, used);
@@ -247,7 +251,9 @@ export class SideBySide {
         },
       };
     });
-    const folder = path.join(dir, name.replaceAll(/[^\w.-]+/g, "_"));
+    const plain = name.replaceAll(/[^\w.-]+/g, "_");
+    // With its settings a name can be longer than that of a file.
+    const folder = path.join(dir, plain.length > 200 ? `${this.records.indexOf(record)}` : plain);
     const { kept = { dir: folder } } = record.engine;
     return { runs, isSample: true, kept: { ...kept, ...(changes && { changes }) } };
   }

@@ -30,11 +30,12 @@ interface Figure {
   readonly names: readonly string[];
   readonly units: Units;
   readonly format: (value: number) => string;
+  readonly growsWithData?: true;
   of(row: ChoiceRow): number | undefined;
 }
 
 const TIME = { units: NANOSECONDS, format: formatNanoseconds };
-const SIZE = { units: BYTES, format: formatBytes };
+const SIZE = { units: BYTES, format: formatBytes, growsWithData: true } as const;
 
 const FIGURES: readonly Figure[] = [
   {
@@ -52,6 +53,7 @@ const FIGURES: readonly Figure[] = [
     names: ["open", "reopen"],
     units: { ms: 1, s: 1e3, min: 60e3 },
     format: formatDuration,
+    growsWithData: true,
     of: (row) => row.reopenMs,
   },
 ];
@@ -59,6 +61,7 @@ const FIGURES: readonly Figure[] = [
 export interface Wish {
   /** The limit as the reader wrote it. */
   readonly text: string;
+  readonly growsWithData: boolean;
   /** @param starts the figures of each start alone */
   judge(row: ChoiceRow, starts: readonly ChoiceRow[]): JudgedWish;
 }
@@ -94,6 +97,7 @@ function parseWish(text: string): Wish | string | undefined {
   if (Number.isNaN(limit)) return explainSigns(plain, units, false);
   return {
     text,
+    growsWithData: figure.growsWithData === true,
     judge: (row, starts) => {
       const interval = intervalIn(figure, row, starts);
       if (interval === undefined) return { wish: text, verdict: "undecided" };

@@ -1,22 +1,38 @@
 // What `choose` gives back: one answer, or one for each combination of the values that were listed.
 
+import type { EngineProfile } from "../../engines/engine.ts";
 import type { Choice } from "../../reports/choice.ts";
+import { scaleText } from "../../reports/choice-growth.ts";
 import { isOpen, labelOf, listOf, rivalsOf } from "../../reports/choice-sentences.ts";
 import { alignCells } from "../../reports/format.ts";
 import type { Row } from "../../reports/result.ts";
 import { choiceText } from "../answers/choice-text.ts";
+import { resultRows } from "../answers/starts.ts";
+import type { Tuning } from "../answers/tuning.ts";
+import { profileLines, tuningAnswer, tuningCells, tuningText } from "../answers/tuning-text.ts";
 import { factorsText } from "../plan/plan-text.ts";
 import type { ResultFacts } from "../result.ts";
 import type { Exit } from "../usage.ts";
 import { configOf, type Question, titleOf } from "./choose-flags.ts";
+import { howToTake, tuningDocument } from "./choose-settings.ts";
 import { inCommon } from "./config.ts";
 import type { Installed } from "./side-by-side-run.ts";
 
+/** Its engines are installed, and its servers are among them. */
+export interface Prepared extends Question, Pick<Installed, "skipped"> {
+  /** Those of its one engine that are to be tried. */
+  readonly profiles?: readonly EngineProfile[];
+}
+
 export interface Answered {
-  readonly asked: Question & Pick<Installed, "skipped">;
+  readonly asked: Prepared;
   readonly choice: Choice;
   readonly rows: readonly Row[];
   readonly exit: Exit;
+  /** The answer of `--try`; the choice and the rows are those of its profiles. */
+  readonly tuning?: Tuning;
+  /** The file with the settings of that answer. */
+  readonly file?: string | undefined;
 }
 
 /** `value 400, clients 16`; empty for an answer alone. */
@@ -26,15 +42,18 @@ export function nameOf({ factors }: Pick<Question, "factors">): string {
 
 export function answerText(answered: Answered): string {
   const name = nameOf(answered.asked);
-  return `${name === "" ? "" : `${name}:\n`}${choiceText(answered.choice)}${name && "\n"}`;
+  const { choice, tuning } = answered;
+  const text = tuning === undefined ? choiceText(choice) : tuningText(tuning, howToTake(answered));
+  return `${name === "" ? "" : `${name}:\n`}${text}${name && "\n"}`;
 }
 
 /** The table at the end; empty for an answer alone. */
 export function answersText(answers: readonly Answered[]): string {
   const names = Object.keys(answers[0]!.asked.factors);
   if (names.length === 0) return "";
-  const lines = answers.map(({ asked, choice }) => {
-    return [...Object.values(asked.factors), ...sureness(choice)];
+  const lines = answers.map(({ asked, choice, tuning }) => {
+    const said = tuning === undefined ? sureness(choice) : tuningCells(tuning);
+    return [...Object.values(asked.factors), ...said];
   });
   return `${alignCells([[...names, "answer", "how sure"], ...lines]).join("\n")}\n`;
 }
@@ -52,23 +71,21 @@ function sureness({ answer, rows, pairs, undecided }: Choice): [engines: string,
 
 /** For programs: the choice alone, or `answers` with the settings in which they differ. */
 export function documentOf(answers: readonly Answered[]): string {
-  const all = answers.map(({ asked, choice }) => {
-    return { factors: asked.factors, config: configOf(asked), ...choice };
+  const bodyOf = (each: Answered) => (each.tuning ? tuningDocument(each) : each.choice);
+  const all = answers.map((each) => {
+    return { factors: each.asked.factors, config: configOf(each.asked), ...bodyOf(each) };
   });
   const [first] = answers;
-  return `${JSON.stringify(nameOf(first!.asked) === "" ? first!.choice : { answers: all })}\n`;
+  return `${JSON.stringify(nameOf(first!.asked) === "" ? bodyOf(first!) : { answers: all })}\n`;
 }
 
 /** A report tells answers apart by their workloads, which are named by the questions. */
 export function reportOf(
   answers: readonly Answered[],
-): Pick<ResultFacts, "title" | "config" | "skipped" | "rows" | "choices"> {
+): Pick<ResultFacts, "title" | "config" | "skipped" | "rows" | "choices" | "answer"> {
   const [first] = answers as readonly [Answered];
   const factors = Object.keys(first.asked.factors);
-  const named = answers.map((each) => ({
-    ...each,
-    name: nameOf(each.asked) || each.asked.workload.name,
-  }));
+  const named = answers.flatMap(workloadsOf);
   const reasons = answers.flatMap(({ asked }) => asked.skipped);
   return {
     title: factors.length === 0 ? titleOf(first.asked) : `Engines by ${listOf(factors)}`,
@@ -81,5 +98,35 @@ export function reportOf(
       return rows.map((row) => ({ ...row, benchmark: name, ...own }));
     }),
     choices: Object.fromEntries(named.map(({ name, choice }) => [name, choice])),
+    ...(first.tuning !== undefined && { answer: answerOfTrials(answers) }),
   };
+}
+
+/** One workload of the report for an answer, or one for each stage of a trial. */
+function workloadsOf({ asked, choice, rows, tuning }: Answered) {
+  const name = nameOf(asked);
+  if (tuning === undefined) return [{ name: name || asked.workload.name, asked, choice, rows }];
+  const prefix = name && `${name}, `;
+  const tried = { name: `${prefix}profiles`, asked, choice, rows };
+  const { proof } = tuning;
+  if (proof === undefined) return [tried];
+  const proved = resultRows(proof.records, [asked.workload.name]);
+  return [{ name: `${prefix}proof`, asked, choice: proof.choice, rows: proved }, tried];
+}
+
+function answerOfTrials(answers: readonly Answered[]): ResultFacts["answer"] {
+  const [{ asked, tuning }] = answers as readonly [Answered];
+  const others = profileLines(tuning!);
+  if (answers.length === 1) {
+    return {
+      text: tuningAnswer(tuning!),
+      about: asked.scale ? [scaleText(asked.scale)] : [],
+      others,
+    };
+  }
+  const about = answers.map((each) => {
+    const scaled = each.asked.scale === undefined ? "" : ` ${scaleText(each.asked.scale)}`;
+    return `${nameOf(each.asked)}: ${tuningAnswer(each.tuning!)}${scaled}`;
+  });
+  return { text: `The settings of ${asked.engines[0]!.engine} for each question:`, about, others };
 }

@@ -6,14 +6,15 @@ import { LOGGED_VALUE_BYTES_MAX } from "../../engines/storage/record.ts";
 import { formatBytes } from "../../reports/format.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
 import { OperationKind } from "../../workloads/workload.ts";
-import type { ComparedEngine, ComparedWorkload, SideBySideOptions } from "../answers/starts.ts";
-import { parseWishes, type Wish } from "../answers/wishes.ts";
+import type { ComparedEngine, SideBySideOptions } from "../answers/starts.ts";
+import { parseWishes } from "../answers/wishes.ts";
 import { type Traffic, trafficOf } from "../plan/traffic.ts";
 import { readTrace } from "../trace-file.ts";
-import { parseList, UsageError } from "../usage.ts";
+import { oneOf, parseList, UsageError } from "../usage.ts";
+import { type Sized, scaledTo } from "./choose-limits.ts";
 import { workloadConfig } from "./config.ts";
 import type { CliContext } from "./context.ts";
-import { checkEngineFile, parseSettings } from "./engine-list.ts";
+import { checkEngineFile, parseSettings, parseVariant } from "./engine-list.ts";
 import { combineFlags } from "./flag-lists.ts";
 import { dataFolder, KEEP } from "./kept.ts";
 import { CACHE_SHARE } from "./memory-limits.ts";
@@ -37,6 +38,8 @@ Examples:
   $ ringbench choose --like workloada --engines lsm,rocksdb --seconds 60
   $ ringbench choose --reads 95% --need "read p99 < 1 ms, memory < 500 MB" --json
   $ ringbench choose --value 400,4KiB --clients 1,16
+  $ ringbench choose --engines "lsm,lsm compaction=tiered,rocksdb memtableBytes=64MiB"
+  $ ringbench choose --engines lsm --try --reads 20% --data 100MB
 
 Several values, as 400,4KiB, give one answer for each, and for each combination of them.
 The rest counts as reads, or as updates if --reads is given. Without shares it is half and half.
@@ -57,6 +60,10 @@ export interface ChooseFlags {
   readonly data?: string;
   readonly need?: string;
   readonly engines: string;
+  readonly try?: true;
+  readonly profiles?: string;
+  readonly scaleTo?: string;
+  readonly growth?: string;
   readonly store: readonly string[];
   readonly setting: string[];
   readonly cache?: string;
@@ -89,7 +96,11 @@ export function chooseCommand(): Command {
         "--need <limits>",
         'what the engine must keep, as "read p99 < 1 ms, memory < 500 MB" (default: none)',
       )
-      .option("--engines <names>", "which, separated by commas", DEFAULT_ENGINES)
+      .option("--scale-to <bytes>", "measure so much data, with as much less --memory")
+      .option("--growth <on|off>", "also measure a quarter of the data (default: on from 128MB)")
+      .option("--engines <names>", 'which, as "lsm,lsm compress=false"', DEFAULT_ENGINES)
+      .option("--try", "find the best settings of one engine, among its profiles")
+      .option("--profiles <names>", "only these profiles, with --try (default: all)")
       .option(
         "--store <address>",
         "another database, or redis to start one; repeatable",
@@ -111,6 +122,7 @@ export function chooseCommand(): Command {
 /** Flags with one meaning for all answers. Their commas are not between values, or not for each. */
 const SHARED: ReadonlySet<string> = new Set([
   ...["engines", "setting", "memory", "need", "trace", "seconds", "seed"],
+  ...["profiles", "scaleTo", "growth"],
   ...["dir", "keep", "save", "out", "json"],
 ]);
 
@@ -124,8 +136,26 @@ export interface Question extends Asked {
 /** Combines one value of each flag with one of every other. Throws UsageError. */
 export function questionsOf(context: CliContext, flags: ChooseFlags): Question[] {
   return combineFlags(flags, isList).map(({ flags, differing: factors }) => {
-    return { ...askedOf(context, flags), factors };
+    const asked = { ...askedOf(context, flags), factors };
+    checkTrial(flags, asked);
+    const { scaleTo } = flags;
+    return scaleTo === undefined
+      ? asked
+      : scaledTo(asked, parseBytes("--scale-to", scaleTo, { min: 1 }));
   });
+}
+
+/** Throws UsageError for what `--try` cannot do. */
+function checkTrial(flags: ChooseFlags, { engines, servers, bounds }: Asked): void {
+  if (flags.try === undefined) {
+    if (flags.profiles !== undefined) throw new UsageError("--profiles are for --try: add it");
+    return;
+  }
+  if (engines.length > 1)
+    throw new UsageError("--try is for one engine: name it, as --engines lsm");
+  if (servers.length > 0) throw new UsageError("--try is for an engine: leave --store out");
+  if (bounds.length > 1) throw new UsageError("--try answers for one --memory: keep one");
+  if (flags.growth === "on") throw new UsageError("--try measures one size: leave --growth out");
 }
 
 function isList(name: string, text: string): boolean {
@@ -134,24 +164,14 @@ function isList(name: string, text: string): boolean {
   return !SHARED.has(name) && !isExponent;
 }
 
-/** Memory of an engine, and the part of it that is for its caches. */
-export interface MemoryBound {
-  readonly memoryBytes: number;
-  readonly cacheBytes: number;
-}
-
-export interface Asked {
+export interface Asked extends Sized {
   readonly traffic: Traffic;
-  readonly workload: ComparedWorkload;
   readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "cold" | "seed" | "load">;
   readonly engines: readonly ComparedEngine[];
   readonly servers: readonly StoreAddressFlags[];
-  readonly dataBytes: number;
-  /** The answer is for the first bound; the others, from large to small, are for the curve. */
-  readonly bounds: readonly MemoryBound[];
   readonly seconds: number;
-  readonly wishes: readonly Wish[];
-  readonly dataParent: string;
+  /** Whether a smaller store is measured too; by default if the data are large enough to tell. */
+  readonly hasGrowth: boolean | undefined;
 }
 
 function askedOf(context: CliContext, flags: ChooseFlags): Asked {
@@ -191,7 +211,15 @@ function askedOf(context: CliContext, flags: ChooseFlags): Asked {
     }),
     seconds: parseTimeIn("s", "--seconds", flags.seconds, { min: 1, max: 7 * 86_400 }),
     dataParent: dataFolder(context, flags),
+    hasGrowth: hasGrowth(flags),
   };
+}
+
+function hasGrowth({ growth, trace }: ChooseFlags): boolean | undefined {
+  if (growth === undefined) return trace === undefined ? undefined : false;
+  if (oneOf("--growth", growth, ["on", "off"]) === "off") return false;
+  if (trace === undefined) return true;
+  throw new UsageError("--trace has one size of the data: leave --growth out");
 }
 
 /** The default without `--memory`, as that of the other commands. */
@@ -290,13 +318,17 @@ function withoutReadAhead(engine: ComparedEngine): ComparedEngine {
 
 /** An engine may be listed twice, which shows how well this machine can tell engines apart. */
 function enginesOf(flags: ChooseFlags): ComparedEngine[] {
-  const names = parseList("--engines", flags.engines);
-  for (const name of names) checkEngineFile(name);
-  const settings = parseSettings(flags.setting, names);
-  return names.map((engine, i) => {
-    const number = names.slice(0, i + 1).filter((each) => each === engine).length;
-    const name = number === 1 ? engine : `${engine}#${number}`;
-    return { name, engine, settings: settings.get(engine) ?? {} };
+  const names = parseList("--engines", flags.engines).map((name) =>
+    name.replace(/\s+(?=\w+=)/g, " "),
+  );
+  const variants = names.map(parseVariant);
+  const engines = variants.map(({ engine }) => engine);
+  for (const engine of engines) checkEngineFile(engine);
+  const shared = parseSettings(flags.setting, [...new Set(engines)]);
+  return variants.map(({ engine, settings }, i) => {
+    const number = names.slice(0, i + 1).filter((each) => each === names[i]).length;
+    const name = number === 1 ? names[i]! : `${names[i]}#${number}`;
+    return { name, engine, settings: { ...shared.get(engine), ...settings } };
   });
 }
 

@@ -3,8 +3,10 @@
 import type { Command } from "commander";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { Choice, CurvePoint } from "../../reports/choice.ts";
+import { scaleText } from "../../reports/choice-growth.ts";
 import { isOpen } from "../../reports/choice-sentences.ts";
 import { choiceOf, isClear } from "../answers/choice.ts";
+import { GROWTH_DATA_BYTES_MIN, measureGrowth, SMALLER_SHARE } from "../answers/growth.ts";
 import {
   leastMs,
   measure,
@@ -12,6 +14,7 @@ import {
   measureHarness,
   STARTS_MIN,
   shapeOf,
+  startMs,
 } from "../answers/measure.ts";
 import {
   type ComparedEngine,
@@ -34,6 +37,7 @@ import {
   answerText,
   documentOf,
   nameOf,
+  type Prepared,
   reportOf,
 } from "./choose-answers.ts";
 import {
@@ -44,8 +48,10 @@ import {
   questionsOf,
   standardFlags,
 } from "./choose-flags.ts";
-import { checkDisk } from "./choose-limits.ts";
+import { checkDisk, megabytes, withinDisk } from "./choose-limits.ts";
 import { clearServers, reachServers } from "./choose-servers.ts";
+import { saveSettings } from "./choose-settings.ts";
+import { answerTrial, profilesOf, shapeOfTrial, trialPlanText } from "./choose-try.ts";
 import { sayClaims } from "./claims-text.ts";
 import type { CliContext } from "./context.ts";
 import { warnOfCores } from "./engine-list.ts";
@@ -59,8 +65,9 @@ import { saveReport } from "./save-report.ts";
 import { SavedCommand } from "./saved-command.ts";
 import {
   endProgress,
-  type Installed,
   installed,
+  loadingMs,
+  loadingOn,
   planOn,
   progressOn,
   roughPlanText,
@@ -113,7 +120,7 @@ async function answerAll(
   const { bounds, dataParent } = questions[0]!;
   const started = new StartedServers(context, dataParent, bounds[0]?.memoryBytes);
   try {
-    const asked = await prepare(context, questions, stores, started);
+    const asked = await prepare(context, flags, { questions, stores }, started);
     return asked.length === 0
       ? Exit.cannotTell
       : await answerPrepared(context, flags, asked, { command, stores, questions });
@@ -125,19 +132,23 @@ async function answerAll(
 /** Those questions for which something is left to measure. */
 async function prepare(
   context: CliContext,
-  questions: readonly Question[],
-  stores: KeptStores | undefined,
+  flags: ChooseFlags,
+  { questions, stores }: Pick<Task, "questions" | "stores">,
   started: StartedServers,
 ): Promise<Prepared[]> {
   const asked: Prepared[] = [];
   for (const question of questions) {
-    const { dataParent } = question;
     const { found, skipped } = await installed(context, question.engines, question);
-    if (stores === undefined) checkDisk(question.dataBytes, dataParent, found.length);
     const others = await reachServers(context, question, started);
     const engines = [...found, ...others.found];
-    const left = { engines, skipped: [...skipped, ...others.skipped] };
-    if (engines.length > 0) asked.push({ ...question, ...left });
+    if (engines.length === 0) continue;
+    let prepared: Prepared = { ...question, engines, skipped: [...skipped, ...others.skipped] };
+    if (flags.try) prepared = { ...prepared, profiles: await profilesOf(prepared, flags) };
+    // The size of stores that are kept must not follow from the room that they leave.
+    else if (stores === undefined) prepared = withinDisk(prepared, found.length);
+    if (flags.try) checkDisk(prepared, 1 + prepared.profiles!.length, true);
+    else if (stores === undefined) checkDisk(prepared, found.length);
+    asked.push(prepared);
   }
   return asked;
 }
@@ -160,20 +171,12 @@ async function answerPrepared(
       asked.map(({ run: { load } }) => load.cores ?? 1),
     );
     for (const question of asked) {
-      const engines = await keptEngines(context, stores, question);
-      const loaded = engines.filter(({ kept }) => kept?.changes === undefined);
-      const local = loaded.filter(isLocal);
-      if (stores !== undefined) checkDisk(question.dataBytes, dataParent, local.length);
-      if (question === asked[0]) {
-        const isLoaded = asked.length === 1 && loaded.length === 0;
-        const plan = { seconds: question.seconds, startsMs: leastMs(shapeFor(question)), isLoaded };
-        context.warn(roughPlanText({ ...plan, engines: engines.length, answers: asked.length }));
+      const answered = await answerOne(context, flags, question, { asked, stores, signal });
+      if (answered !== undefined) {
+        const file = await saveSettings(answered, command, flags.out ?? "results");
+        answers.push({ ...answered, file });
+        if (flags.json !== true) context.out(answerText(answers.at(-1)!));
       }
-      if (asked.length > 1) context.warn(`measuring ${nameOf(question)}`);
-      const answered = await answer(context, flags, { ...question, engines }, signal);
-      for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);
-      if (answered !== undefined) answers.push(answered);
-      if (answered !== undefined && flags.json !== true) context.out(answerText(answered));
       if (signal.aborted) break;
     }
   } finally {
@@ -187,7 +190,7 @@ async function answerPrepared(
     ...{ kind: "engines", startedAtMs, environment, seed: run.seed },
     ...{ ...report, partial: signal.aborted },
     ...(await repeatable(context, command, {
-      ...{ rows: report.rows, own: standardFlags(flags) },
+      ...{ rows: report.rows, own: { ...standardFlags(flags), ...scaleFlag(asked) } },
       runs: asked.flatMap(({ engines, run: { cacheBytes } }) => {
         return engines.filter(isLocal).map(({ engine, settings: engineSettings }) => {
           return { engine, engineSettings, cacheBytes };
@@ -204,8 +207,11 @@ async function answerPrepared(
   return Math.max(least, ...answers.map(({ exit }) => exit)) as Exit;
 }
 
-/** Its engines are installed, and its servers are among them. */
-interface Prepared extends Question, Pick<Installed, "skipped"> {}
+/** The size that the disk has chosen, so that a repetition has the same. */
+function scaleFlag(asked: readonly Prepared[]) {
+  const sizes = asked.flatMap(({ scale }) => scale?.measured.dataBytes ?? []);
+  return sizes.length === 0 ? {} : { "scale-to": String(Math.min(...sizes)) };
+}
 
 function isLocal({ server }: ComparedEngine): boolean {
   return server === undefined;
@@ -215,43 +221,112 @@ function shapeFor({ traffic, seconds, engines }: Prepared): StartShape {
   return shapeOf(traffic.isWriting, seconds / STARTS_MIN / engines.length);
 }
 
+interface Answering {
+  /** All questions of the command. */
+  readonly asked: readonly Prepared[];
+  readonly stores: KeptStores | undefined;
+  readonly signal: AbortSignal;
+}
+
 /** Undefined after an interrupt that came too early for an answer. */
-async function answer(
+async function answerOne(
   context: CliContext,
   flags: ChooseFlags,
-  asked: Prepared,
-  signal: AbortSignal,
+  question: Prepared,
+  { asked, stores, signal }: Answering,
 ): Promise<Answered | undefined> {
-  const { bounds, dataParent, engines, workload } = asked;
-  const dataDir = new DataDir(dataParent);
+  const { bounds, profiles, scale } = question;
+  const options = {
+    ...{ ...question.run, signal, workloads: [question.workload] },
+    shape: profiles === undefined ? shapeFor(question) : shapeOfTrial(question),
+    memoryBytes: bounds[0]?.memoryBytes,
+    ...{ onProgress: progressOn(context), onLoading: loadingOn(context) },
+  };
+  const announce = async (planText: string) => {
+    if (question === asked[0]) context.warn(planText);
+    if (asked.length > 1) context.warn(`measuring ${nameOf(question)}`);
+    if (scale !== undefined) context.warn(scaleText(scale).replaceAll("\u202f", " "));
+    await checkBounds(question, flags, options);
+  };
+  if (profiles !== undefined) {
+    await announce(trialPlanText(asked));
+    return answerTrial(context, question, { options, stores });
+  }
+  const engines = await keptEngines(context, stores, question);
   try {
-    return await measureAnswer(context, flags, asked, {
-      ...{ ...asked.run, engines, dir: dataDir.path, signal },
-      workloads: [workload],
-      shape: shapeFor(asked),
-      memoryBytes: bounds[0]?.memoryBytes,
-      onProgress: progressOn(context),
-    });
+    const loaded = engines.filter(({ kept }) => kept?.changes === undefined);
+    if (stores !== undefined) checkDisk(question, loaded.filter(isLocal).length);
+    await announce(planText(asked, loaded.length));
+    return await answerEngines(context, question, { ...options, engines });
   } finally {
-    dataDir.close();
+    for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);
     await clearServers(context, engines);
   }
 }
 
+/** @param loaded the number of engines of the first question that have no records yet */
+function planText(asked: readonly Prepared[], loaded: number): string {
+  const [first] = asked as readonly [Prepared];
+  const loadsMs = asked.map((question) => {
+    const { length } = question.engines;
+    const wholeMs = (question === first ? loaded : length) * loadingMs(question);
+    if (!hasGrowth(question)) return wholeMs;
+    return (
+      wholeMs + length * (SMALLER_SHARE * loadingMs(question) + 2 * startMs(shapeFor(question)))
+    );
+  });
+  const totalMs = loadsMs.reduce((sum, ms) => sum + ms, 0);
+  return roughPlanText({
+    ...{ seconds: first.seconds, startsMs: leastMs(shapeFor(first)), answers: asked.length },
+    ...{ engines: first.engines.length, isLoaded: totalMs === 0, loadingMs: totalMs },
+  });
+}
+
+function hasGrowth({ hasGrowth, dataBytes }: Prepared): boolean {
+  return hasGrowth ?? dataBytes >= GROWTH_DATA_BYTES_MIN;
+}
+
+type Options = Omit<SideBySideOptions, "dir">;
+
+async function inDataDir<T>({ dataParent }: Asked, use: (dir: string) => Promise<T>): Promise<T> {
+  const dataDir = new DataDir(dataParent);
+  try {
+    return await use(dataDir.path);
+  } finally {
+    dataDir.close();
+  }
+}
+
+async function answerEngines(
+  context: CliContext,
+  asked: Prepared,
+  options: Options,
+): Promise<Answered | undefined> {
+  const { dataBytes, scale } = asked;
+  const answered = await inDataDir(asked, (dir) =>
+    measureAnswer(context, asked, { ...options, dir }),
+  );
+  if (answered === undefined) return undefined;
+  let { choice } = answered;
+  if (scale !== undefined) {
+    const text = `${choice.answer.text} ${scaleText(scale)}`;
+    choice = { ...choice, answer: { ...choice.answer, text }, scale };
+  }
+  if (!hasGrowth(asked) || options.signal.aborted) return { ...answered, choice };
+  const growth = await inDataDir(asked, (dir) => {
+    return measureGrowth({ ...options, dir }, { dataBytes, rows: choice.rows });
+  }).finally(() => endProgress(context));
+  return { ...answered, choice: { ...choice, ...(growth && { growth }) } };
+}
+
 async function measureAnswer(
   context: CliContext,
-  flags: ChooseFlags,
   asked: Prepared,
   options: SideBySideOptions,
 ): Promise<Answered | undefined> {
-  const { bounds, dataBytes, engines, seconds, wishes } = asked;
+  const { bounds, dataBytes, seconds, wishes } = asked;
   const workload = asked.workload.name;
   const { signal } = options;
-  if (bounds.length > 0) {
-    const short = await measureHarness({ ...options, shape: shapeOf(false, 0) });
-    const { peakAnonymousBytes = 0 } = short?.starts[0]?.rows.get(workload)?.costs ?? {};
-    checkBounds(asked, flags, peakAnonymousBytes, engines.filter(isLocal).length);
-  }
   const run = new SideBySide(options);
   const { records } = run;
   try {
@@ -285,15 +360,27 @@ async function measureAnswer(
   }
 }
 
-/** Throws UsageError for the first bound under which no engine could open. */
-function checkBounds(
-  { bounds }: Asked,
+/** Rejects with UsageError for the first bound under which no engine could open. */
+async function checkBounds(
+  asked: Prepared,
   { cache, cacheBytes }: ChooseFlags,
-  harnessBytes: number,
-  engines: number,
-): void {
+  options: Omit<Options, "engines">,
+): Promise<void> {
+  const { bounds, workload, profiles = [], scale } = asked;
+  if (bounds.length === 0) return;
+  const short = await inDataDir(asked, (dir) => {
+    return measureHarness({ ...options, engines: [], dir, shape: shapeOf(false, 0) });
+  });
+  const harnessBytes = short?.starts[0]?.rows.get(workload.name)?.costs?.peakAnonymousBytes ?? 0;
   const isCacheShare = (cache ?? cacheBytes) === undefined;
-  for (const bound of bounds) checkLimit({ ...bound, isCacheShare, harnessBytes, engines });
+  const engines = asked.engines.filter(isLocal).length + profiles.length;
+  try {
+    for (const bound of bounds) checkLimit({ ...bound, isCacheShare, harnessBytes, engines });
+  } catch (error) {
+    if (scale === undefined || !(error instanceof UsageError)) throw error;
+    const [all, part] = [scale.asked, scale.measured].map(({ dataBytes }) => megabytes(dataBytes));
+    throw new UsageError(`${part} of data cannot stand for ${all}, since then ${error.message}`);
+  }
 }
 
 /** The points of the bound that the answer is for. */

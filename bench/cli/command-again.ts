@@ -11,6 +11,7 @@ import { codeOf } from "../plan/user-code.ts";
 import { Source } from "../plan/yaml-source.ts";
 import { UsageError } from "../usage.ts";
 import { type EarlierResult, refuseAddresses, refuseCode } from "./earlier-result.ts";
+import { parseVariant } from "./engine-list.ts";
 import { ALL_OUTPUTS, flagsOf } from "./given-flags.ts";
 import type { NextCommand } from "./program.ts";
 import { SavedCommand } from "./saved-command.ts";
@@ -122,7 +123,9 @@ function refusePrograms(
   { allowCode, allowCommands }: Permissions,
 ): void {
   if (allowCode !== true) {
-    refuseCode([...wordsOf(engines, engine).flatMap((name) => codeOf(name)), ...codeIn(setting)]);
+    const variants = wordsOf(engines, engine).map(parseVariant);
+    const code = variants.flatMap((each) => codeOf(each.engine, each.settings));
+    refuseCode([...code, ...codeIn(setting)]);
   }
   const programs = [rival].flat();
   if (programs.length === 0 || allowCommands === true) return;

@@ -61,6 +61,34 @@ type EngineSettings = Readonly<Record<string, SettingValue>>;
 /** The values of each setting of an engine; several are for runs with each of them. */
 type SettingLists = Readonly<Record<string, readonly SettingValue[]>>;
 
+/** An engine with settings of its own. */
+interface Variant {
+  readonly engine: string;
+  readonly settings: EngineSettings;
+}
+
+/** Parses `lsm compaction=tiered blockBytes=16KiB`. The path of an engine may have spaces. */
+export function parseVariant(text: string): Variant {
+  const [engine = "", ...words] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
+  const [known = "", rest] = engine.split(/\s+/);
+  if (rest !== undefined && engineNames().includes(known)) {
+    throw new UsageError(`--engines "${text}": write each setting as name=value, without spaces`);
+  }
+  if (/^[A-Za-z]\w*=/.test(engine)) {
+    const cure = "put the engine and its settings in quotes, with spaces between them";
+    throw new UsageError(`--engines: "${text}" names no engine: ${cure}`);
+  }
+  const settings: Record<string, SettingValue> = {};
+  for (const word of words) {
+    const at = word.indexOf("=");
+    const [name, value] = [word.slice(0, at), word.slice(at + 1)];
+    if (Object.hasOwn(settings, name))
+      throw new UsageError(`--engines "${text}" has ${name} twice`);
+    settings[name] = settingValues(`--engines "${text}"`, name, value, true)[0]!;
+  }
+  return { engine, settings };
+}
+
 /** Parses repeated `engine.name=value`, as `parseSettingLists`, with one value of each. */
 export function parseSettings(
   given: readonly string[],
@@ -88,7 +116,12 @@ export function parseSettingLists(
     if (name === "") throw new UsageError(`--setting ${text} is not of the form engine.name=value`);
     const engine = engineOf(name, engines);
     const lists = settings.get(engine) ?? {};
-    const given = settingValues(text, setting, value, engineNames().includes(engine));
+    const given = settingValues(
+      `--setting ${text}`,
+      setting,
+      value,
+      engineNames().includes(engine),
+    );
     const values = new Set([...(lists[setting] ?? []), ...given]);
     settings.set(engine, { ...lists, [setting]: [...values] });
   }
@@ -100,7 +133,7 @@ function settingValues(flag: string, name: string, text: string, isOurs: boolean
   const words = text.includes(",") ? parseValues("--setting", text) : [text];
   const wrong = words.find(isAmbiguous);
   if (wrong !== undefined) {
-    throw new UsageError(`--setting ${flag}: ${explainSigns(wrong, BYTE_UNITS, false)}`);
+    throw new UsageError(`${flag}: ${explainSigns(wrong, BYTE_UNITS, false)}`);
   }
   const values = words.map((word) => parseEngineSetting(name, word));
   const hasText = values.some((value) => typeof value === "string");

@@ -103,12 +103,17 @@ export class SavedCommand {
   }
 }
 
-/** Writes a command over an earlier one of the same verb only. Throws UsageError otherwise. */
-export function writeCommand(file: string, verb: string, flags: SavedFlags): void {
+/**
+ * Writes a command over an earlier one of the same verb only. Throws UsageError otherwise.
+ *
+ * @param comment stands at the top, with a line for each sentence
+ */
+export function writeCommand(file: string, verb: string, flags: SavedFlags, comment = ""): void {
   if (fs.existsSync(file) && SavedCommand.read(file)?.verb !== verb) {
     throw new UsageError(`--save ${file}: it exists, and holds no ${verb}: name another`);
   }
   const document = new Document({ [verb]: flags }, { schema: "failsafe" });
+  document.commentBefore = comment && ` ${comment.replaceAll(". ", ".\n ")}`;
   visit(document, {
     Seq(_key, node) {
       node.flow = true;

@@ -114,6 +114,8 @@ interface RoughPlan {
   readonly answers?: number;
   /** Whether earlier commands have left the records of all engines. Default: false. */
   readonly isLoaded?: boolean;
+  /** Estimate for the loads of all answers, if there is one. */
+  readonly loadingMs?: number;
 }
 
 /** How long it takes about, and why that is more than the user gave. */
@@ -121,23 +123,58 @@ export function roughPlanText(plan: RoughPlan): string {
   const { startsMs, engines, answers = 1, isLoaded } = plan;
   const seconds = plan.seconds * answers;
   const neededMs = startsMs * engines * answers;
-  const text = (ms: number) => formatDuration(ms).replaceAll("\u202f", " ");
-  const loading = isLoaded ? "" : ", and the time to load";
-  if (neededMs <= 1000 * seconds) return `about ${text(1000 * seconds)}${loading}`;
+  const load = plan.loadingMs === undefined ? "the time" : `about ${durationText(plan.loadingMs)}`;
+  const loading = isLoaded ? "" : `, and ${load} to load`;
+  if (neededMs <= 1000 * seconds) return `about ${durationText(1000 * seconds)}${loading}`;
   const each = answers === 1 ? "" : `${answers} answers x `;
   const all = `${each}${engines === 1 ? "1 engine" : `${engines} engines`}`;
   const cure = engines === 1 ? "" : "; fewer --engines are quicker";
-  const least = `${all} x ${STARTS_MIN} starts need about ${text(neededMs)}`;
+  const least = `${all} x ${STARTS_MIN} starts need about ${durationText(neededMs)}`;
   return `${least}${loading}${cure}`;
+}
+
+export function durationText(ms: number): string {
+  return formatDuration(ms).replaceAll("\u202f", " ");
+}
+
+/** What engines load at about, with their compactions, on two slow cores. */
+const LOADED_PER_SEC = { records: 150_000, bytes: 60 * 2 ** 20 };
+
+/** Estimates the load of one engine. */
+export function loadingMs(size: {
+  readonly workload: Pick<ComparedWorkload, "records">;
+  readonly dataBytes: number;
+}): number {
+  const { records, bytes } = LOADED_PER_SEC;
+  return 1000 * Math.max(size.workload.records / records, size.dataBytes / bytes);
+}
+
+/** A shorter wait needs no notice. */
+const TOLD_FROM_MS = 10_000;
+
+/** Says by the pace of the engines that are loaded how long the others take. */
+export function loadingOn(context: CliContext): (done: number, all: number) => void {
+  let beganNs = 0;
+  let hear = (_leftMs: number): void => {};
+  let left = 0;
+  return (done, all) => {
+    left = all - done;
+    if (done > 0) return hear(((context.clock.now() - beganNs) / 1e6 / done) * left);
+    beganNs = context.clock.now();
+    hear = tellingNews(context.clock, (leftMs) => {
+      if (leftMs < TOLD_FROM_MS) return;
+      endProgress(context);
+      context.warn(`${left} more to load, about ${durationText(leftMs)}`);
+    });
+  };
 }
 
 /** Says after the first start how long it will take, and again if that turns out to be wrong. */
 export function planOn(context: CliContext): (startsLeft: number, leftMs: number) => void {
   let starts = "";
   const hear = tellingNews(context.clock, (leftMs) => {
-    const time = formatDuration(leftMs).replaceAll("\u202f", " ");
     endProgress(context);
-    context.warn(`${starts} of each engine, about ${time}`);
+    context.warn(`${starts} of each engine, about ${durationText(leftMs)}`);
   });
   return (startsLeft, leftMs) => {
     starts = startsLeft === 1 ? "one more start" : `${startsLeft} more starts`;

@@ -115,11 +115,19 @@ function answerOf(
   ofClusters: string | undefined,
 ): Answer {
   const told = results.length === 1 ? results[0]!.answer : undefined;
-  if (told !== undefined) {
-    return { text: told.text, notes: told.about, reasons: told.others, workloads: [] };
-  }
   // Choices of different results were not measured side by side.
   const choices = new Map(results.length === 1 ? Object.entries(results[0]!.choices ?? {}) : []);
+  const chosen = [...choices].map(([title, choice]) => {
+    const found = verdicts.find(({ set }) => set.benchmark === title);
+    return { title, set: found?.set, places: placesOfChoice(choice) };
+  });
+  if (told !== undefined) {
+    // Of profiles only the proof decides which is the best.
+    const workloads = chosen.map(({ places, ...others }) => {
+      return { ...others, places: places.map(({ mark: _, ...place }) => place) };
+    });
+    return { text: told.text, notes: told.about, reasons: told.others, workloads };
+  }
   if (choices.size === 0) {
     const workloads = comparable(verdicts).map(workloadOfVerdict);
     return { text: ofClusters ?? overallVerdict(verdicts), notes: [], reasons: [], workloads };
@@ -128,10 +136,7 @@ function answerOf(
     text: choicesAnswer(choices),
     notes: answerNotes([...choices.values()]),
     reasons: choices.size === 1 ? [...choices.values()].flatMap(choiceReasons) : [],
-    workloads: [...choices].map(([title, choice]) => {
-      const found = verdicts.find(({ set }) => set.benchmark === title);
-      return { title, set: found?.set, places: placesOfChoice(choice) };
-    }),
+    workloads: chosen,
   };
 }
 

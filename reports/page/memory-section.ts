@@ -1,7 +1,8 @@
 // How throughput depends on the size of the memory, beside what was read from the device: so that
-// everybody sees whether the disk was measured.
+// everybody sees whether the disk was measured. And how the costs grow with the data.
 
 import type { Choice, CurvePoint } from "../choice.ts";
+import { growthTable } from "../choice-growth.ts";
 import type { Subject } from "../groups.ts";
 import { chartFigure } from "./chart-figure.ts";
 import type { LineChart } from "./chart-spec.ts";
@@ -13,7 +14,7 @@ interface MemorySection {
   readonly charts: readonly LineChart[];
 }
 
-/** Empty for choices under a single bound. */
+/** Empty for choices under a single bound, and with one size of the data. */
 export function memorySections(
   subjects: readonly Subject[],
   choices: Readonly<Record<string, Choice>> = {},
@@ -26,7 +27,24 @@ export function memorySections(
     "The memory holds the engine and the pages of its files. Where nothing was read " +
     "from the device, the disk was not measured.";
   const sections = charts.map((chart) => html`<section>${chartFigure(chart, caption)}</section>`);
-  return { markup: html`${sections}`, charts };
+  const grown = Object.entries(choices).map(([name, choice]) => {
+    return growthSection(choice, Object.keys(choices).length === 1 ? "" : `, ${name}`);
+  });
+  return { markup: html`${sections}${grown}`, charts };
+}
+
+function growthSection(choice: Choice, title: string): Markup | undefined {
+  const table = growthTable(choice);
+  if (table === undefined) return undefined;
+  const [[first, ...titles] = [], ...lines] = table.cells;
+  const rows = lines.map(([engine, ...cells]) => {
+    const figures = cells.map((cell) => html`<td class="n">${cell}</td>`);
+    return html`<tr><th scope="row">${engine}</th>${figures}</tr>`;
+  });
+  return html`<section><h2>With more data${title}</h2>
+<div class="scroll" tabindex="0"><table>
+<thead><tr><th>${first}</th>${titles.map((each) => html`<th class="n">${each}</th>`)}</tr></thead>
+<tbody>${rows}</tbody></table></div><p>${table.note}</p></section>`;
 }
 
 function chartOf(

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { progressOn, roughPlanText } from "../../../bench/cli/side-by-side-run.ts";
+import { processContext } from "../../../bench/cli/context.ts";
+import { loadingOn, progressOn, roughPlanText } from "../../../bench/cli/side-by-side-run.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 function shown(isTTY: boolean): string {
@@ -35,4 +36,18 @@ test("a plan that takes longer than the user gave says why", () => {
   );
   expect(roughPlanText({ ...plan, engines: 1 })).toBe("about 30.0 s, and the time to load");
   expect(roughPlanText({ ...plan, engines: 1, isLoaded: true })).toBe("about 30.0 s");
+});
+
+test("loading is estimated, and corrected by the pace of the first engines", () => {
+  const plan = { seconds: 30, startsMs: 1000, engines: 1, loadingMs: 20_000 };
+  expect(roughPlanText(plan)).toBe("about 30.0 s, and about 20.0 s to load");
+  const said: string[] = [];
+  let nowS = 0;
+  const clock = { now: () => nowS * 1e9 };
+  const hear = loadingOn({ ...processContext([]), clock, warn: (line) => void said.push(line) });
+  for (const [done, atS] of [0, 20, 40, 150].entries()) {
+    nowS = atS;
+    hear(done, 4);
+  }
+  expect(said).toEqual(["3 more to load, about 1 min 0 s", "1 more to load, about 50.0 s"]);
 });

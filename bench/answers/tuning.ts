@@ -1,0 +1,235 @@
+// Which settings? Few candidates with reasons, and a proof.
+//
+//  1. The defaults and each profile of the engine are measured side by side, as engines are.
+//  2. The profiles that won are combined; of two that change the same setting, the faster stays.
+//     If none won, the fastest still gets its chance, since these few starts miss much.
+//  3. The best of several looks better than it is. So the combination and the defaults are loaded
+//     anew, and only their new starts decide. The noise of step 1 says how many these must be,
+//     before the first of them is seen (Stein, "A two-sample test for a linear hypothesis whose
+//     power is independent of the variance", 1945).
+//
+// Rates include the compactions that writes have left (starts.ts).
+
+import type { EngineOptions, EngineProfile } from "../../engines/engine.ts";
+import type { Choice, ChoiceRow } from "../../reports/choice.ts";
+import { COUNTS_FROM } from "../../reports/choice-sentences.ts";
+import { compactionLeftText, formatBytes } from "../../reports/format.ts";
+import { withSettings } from "../targets/run-target.ts";
+import { choiceOf, ERROR, samplesOf } from "./choice.ts";
+import { type MeasureOptions, measure, STARTS_MIN, type Starts } from "./measure.ts";
+import { deviationOf, type Lead, leadOf, startsToFind } from "./ordering.ts";
+import type { ComparedEngine, EngineRecord } from "./starts.ts";
+import type { Wish } from "./wishes.ts";
+
+type Settings = EngineOptions["settings"];
+
+/** The proof has enough starts to find a gain of this factor, unless that takes more than these. */
+const FOUND_FROM = 1.15;
+export const PROOF_STARTS_MAX = 24;
+/** The part of the time that is for the profiles; the rest is for the proof. */
+export const PROFILES_SHARE = 2 / 3;
+
+type Stage = "profiles" | "proof";
+
+export interface Trial extends Pick<MeasureOptions, "seconds" | "clock" | "signal" | "onPlan"> {
+  /** The engine with its defaults, and the settings that the user gave. */
+  readonly base: ComparedEngine;
+  readonly profiles: readonly EngineProfile[];
+  readonly workload: string;
+  readonly wishes: readonly Wish[];
+  /** Lets `use` start these stores, and removes them afterwards. Those of a proof are new. */
+  withStores<T>(
+    stage: Stage,
+    engines: readonly ComparedEngine[],
+    use: (run: Starts) => Promise<T>,
+  ): Promise<T>;
+}
+
+/** Settings that were measured beside the defaults. */
+export interface Candidate extends ChoiceRow {
+  /** The profiles that it consists of; none for the defaults. */
+  readonly profiles: readonly string[];
+  /** All that differ from the engine's defaults. */
+  readonly settings: Settings;
+  readonly why: string;
+  /** Its rate divided by that of the defaults. */
+  readonly gain?: Lead;
+}
+
+/** The starts of one stage. */
+export interface Round {
+  readonly records: readonly EngineRecord[];
+  readonly choice: Choice;
+  /** The defaults first. */
+  readonly candidates: readonly Candidate[];
+}
+
+export interface Tuning {
+  /** `not-proved` follows an interrupt, and `failed` means that the defaults have no figures. */
+  readonly verdict: "better" | "as-good" | "not-proved" | "failed";
+  readonly tried: Round;
+  /** The defaults and one challenger; absent if no profile came near, or after an interrupt. */
+  readonly proof?: Round;
+}
+
+type Entry = Pick<Candidate, "profiles" | "settings" | "why">;
+
+/** Undefined after an interrupt that came before every store had been started twice. */
+export async function tune(trial: Trial): Promise<Tuning | undefined> {
+  const { base, profiles, seconds, signal } = trial;
+  const defaults = { profiles: [], settings: base.settings, why: "what the others must beat" };
+  const entries = profiles.map(({ name, why, settings }) => {
+    return { profiles: [name], why, settings: { ...base.settings, ...settings } };
+  });
+  const plan = { seconds: PROFILES_SHARE * seconds, startsMin: STARTS_MIN };
+  const tried = await measureRound(trial, "profiles", [defaults, ...entries], plan);
+  if (tried === undefined) return undefined;
+  if (signal.aborted) return { verdict: "not-proved", tried };
+  if (tried.candidates[0]!.failure !== undefined) return { verdict: "failed", tried };
+  const winners = winnersOf(tried.candidates, profiles);
+  if (winners.length === 0) return { verdict: "as-good", tried };
+  const prove = (chosen: readonly Candidate[]) => {
+    const again = { seconds: seconds - plan.seconds, startsMin: proofStarts(trial, tried, chosen) };
+    return measureRound(trial, "proof", [defaults, combine(chosen, trial)], again);
+  };
+  let proof = await prove(winners);
+  // Settings that work alone may contradict each other.
+  if (winners.length > 1 && proof !== undefined && !isUsable(proof.candidates[1]!)) {
+    proof = await prove(winners.slice(0, 1));
+  }
+  if (proof === undefined || signal.aborted) return { verdict: "not-proved", tried };
+  return { verdict: verdictOf(proof), tried, proof };
+}
+
+function verdictOf({ candidates: [defaults, challenger] }: Round): Tuning["verdict"] {
+  if (defaults!.failure !== undefined) return "failed";
+  const isBetter = isUsable(challenger!) && (hasWon(challenger!) || !isUsable(defaults!));
+  return isBetter ? "better" : "as-good";
+}
+
+/** Whether it has figures, and may keep the limits of the user. */
+export function isUsable({ failure, misses }: Candidate): boolean {
+  return failure === undefined && misses === undefined;
+}
+
+/** Whether it is surely faster than the defaults, and by enough to count. */
+export function hasWon({ gain }: Candidate): boolean {
+  return gain !== undefined && gain.ciPercent[0] > 0 && gain.ratio >= COUNTS_FROM;
+}
+
+/** The profiles that go into the proof, the fastest first (step 2). */
+function winnersOf(
+  [defaults, ...others]: readonly Candidate[],
+  profiles: readonly EngineProfile[],
+): Candidate[] {
+  const usable = others.filter((each) => isUsable(each) && each.gain !== undefined);
+  const [fastest, ...rest] = usable.sort((a, b) => b.gain!.ratio - a.gain!.ratio);
+  if (fastest === undefined) return [];
+  const { ratio, ciPercent } = fastest.gain!;
+  const mayWin = ratio > 1 && 1 + ciPercent[1] / 100 >= COUNTS_FROM;
+  if (!mayWin && isUsable(defaults!)) return [];
+  const winners = [fastest];
+  for (const each of rest.filter(hasWon)) {
+    const taken = changesOf(winners, profiles);
+    if (Object.keys(changesOf([each], profiles)).every((name) => !(name in taken))) {
+      winners.push(each);
+    }
+  }
+  return winners;
+}
+
+function changesOf(candidates: readonly Candidate[], profiles: readonly EngineProfile[]): Settings {
+  const names = candidates.flatMap((each) => each.profiles);
+  const chosen = names.map((name) => profiles.find((profile) => profile.name === name)!);
+  return Object.assign({}, ...chosen.map(({ settings }) => settings));
+}
+
+function combine(winners: readonly Candidate[], { base, profiles }: Trial): Entry {
+  return {
+    profiles: winners.flatMap((each) => each.profiles),
+    settings: { ...base.settings, ...changesOf(winners, profiles) },
+    why: winners.map(({ why }) => why).join("; "),
+  };
+}
+
+/** A gain that is surely large needs fewer starts than the smallest that is to be found. */
+function proofStarts({ workload }: Trial, tried: Round, [fastest]: readonly Candidate[]): number {
+  const ratio = Math.max(FOUND_FROM, 1 + fastest!.gain!.ciPercent[0] / 100);
+  const deviation = deviationOf(samplesOf(tried.records, workload));
+  return startsToFind({ ratio, deviation, error: ERROR }, STARTS_MIN, PROOF_STARTS_MAX);
+}
+
+async function measureRound(
+  trial: Trial,
+  stage: Stage,
+  entries: readonly Entry[],
+  plan: Pick<MeasureOptions, "seconds" | "startsMin">,
+): Promise<Round | undefined> {
+  const { engine } = trial.base;
+  const engines = entries.map(({ settings }) => {
+    return { name: withSettings(engine, settings), engine, settings };
+  });
+  const { records, errorShare } = await trial.withStores(stage, engines, (run) => {
+    return measure(run, {
+      ...{ ...trial, ...plan },
+      isDecided: (all, share) => roundOf(trial, entries, all, share).candidates.every(isDecided),
+    });
+  });
+  const left = records.filter(({ failure }) => failure === undefined);
+  if (left.some(({ starts }) => starts.length < 2)) return undefined;
+  return roundOf(trial, entries, records, errorShare);
+}
+
+/** Whether more starts would change nothing: it is surely above or below the gain that counts. */
+function isDecided({ gain, wishes = [] }: Candidate): boolean {
+  const sides = new Set(gain?.ciPercent.map((percent) => 1 + percent / 100 >= COUNTS_FROM));
+  return sides.size < 2 && wishes.every(({ verdict }) => verdict !== "undecided");
+}
+
+function roundOf(
+  { workload, wishes }: Trial,
+  entries: readonly Entry[],
+  records: readonly EngineRecord[],
+  errorShare: number,
+): Round {
+  const choice = choiceOf(records, { workload, wishes, errorShare });
+  const samples = samplesOf(records, workload);
+  const rows = records.map(({ engine }) => choice.rows.find((row) => row.engine === engine.name)!);
+  const defaults = rows[0]!;
+  const error = (ERROR * errorShare) / (rows.length - 1);
+  const candidates = rows.map((row, i) => {
+    const isCompared = i > 0 && samples.has(row.engine) && samples.has(defaults.engine);
+    const failure = row.failure ?? whyUnfair(row, defaults) ?? whyGrowing(records[i]!, records[0]!);
+    return {
+      ...{ ...entries[i]!, ...row },
+      ...(isCompared && { gain: leadOf(samples, row.engine, defaults.engine, error) }),
+      ...(failure !== undefined && { failure }),
+    };
+  });
+  return { records, choice, candidates };
+}
+
+/** Nothing may win by putting work off, or by promising less. */
+function whyUnfair(row: ChoiceRow, defaults: ChoiceRow): string | undefined {
+  const { compactionLeftBytes = 0, durability } = row;
+  if (compactionLeftBytes > (defaults.compactionLeftBytes ?? 0)) {
+    return `it puts work off: ${compactionLeftText(compactionLeftBytes)}`;
+  }
+  if (durability === defaults.durability || defaults.failure !== undefined) return undefined;
+  return "it works at another durability than the defaults";
+}
+
+/** Growth beyond that of the defaults counts from this part of their size on. */
+const GROWN_SHARE = 1 / 4;
+
+/** A store that may take more space owes nothing until it has taken it, and is fast meanwhile. */
+function whyGrowing(record: EngineRecord, defaults: EngineRecord): string | undefined {
+  const sizesOf = ({ starts }: EngineRecord) => starts.map(({ diskBytes = 0 }) => diskBytes);
+  const [sizes, usual] = [sizesOf(record), sizesOf(defaults)];
+  const grown = (each: readonly number[]) => (each.at(-1) ?? 0) - (each[0] ?? 0);
+  const isRising = sizes.every((bytes, i) => i === 0 || bytes > sizes[i - 1]!);
+  const isMuch = grown(sizes) - grown(usual) > GROWN_SHARE * (usual.at(-1) ?? Number.NaN);
+  if (!isRising || !isMuch) return undefined;
+  const from = `from ${formatBytes(sizes[0])} to ${formatBytes(sizes.at(-1))}`;
+  return `it puts work off: its files grew in every start, ${from}; a longer --seconds can tell`;
+}

@@ -1,0 +1,239 @@
+import { expect, test } from "vitest";
+import type { EngineRecord } from "../../../bench/answers/starts.ts";
+import { PROOF_STARTS_MAX, type Trial, tune } from "../../../bench/answers/tuning.ts";
+import { chosenOf, tuningAnswer, tuningText } from "../../../bench/answers/tuning-text.ts";
+import { parseWishes, type Wish } from "../../../bench/answers/wishes.ts";
+import type { EngineOptions } from "../../../engines/engine.ts";
+import type { Row } from "../../../reports/result.ts";
+import { Random } from "../../../workloads/random.ts";
+import { makeRow } from "../../reports/fixture.ts";
+
+type Settings = EngineOptions["settings"];
+
+const ROW: Row = { ...makeRow({ benchmark: "mix" }), perOperation: [], intervals: [] };
+const START_SECONDS = 3.5;
+
+/** What a store does with some settings. */
+interface Behaviour extends Partial<Row> {
+  readonly factor?: number;
+  readonly failure?: string;
+  readonly diskBytes?: number;
+}
+
+interface World {
+  /** By the names of profiles. */
+  readonly profiles: Readonly<Record<string, Settings>>;
+  readonly behave: (settings: Settings, stage: string) => Behaviour;
+  /** Draws what one start of a store differs by, as a logarithm. */
+  readonly noise?: (random: Random) => number;
+  /** The same for a load, which all its starts share. */
+  readonly loadNoise?: (random: Random) => number;
+  readonly seed?: number;
+  readonly need?: string;
+  /** Ctrl-C comes in the start of this number, counted over all stages. */
+  readonly interruptAt?: number;
+}
+
+function normal(deviation: number): (random: Random) => number {
+  return (random) => {
+    const radius = Math.sqrt(-2 * Math.log(1 - random.nextDouble()));
+    return deviation * radius * Math.cos(2 * Math.PI * random.nextDouble());
+  };
+}
+
+/** Runs the real method on made-up starts, on a machine whose speed halves and doubles. */
+async function trialIn(world: World) {
+  const { behave, noise = normal(0.01), loadNoise = () => 0, seed = 1, need } = world;
+  const random = new Random(seed);
+  const stop = new AbortController();
+  const loads: string[][] = [];
+  let [nowNs, starts] = [0, 0];
+  const withStores: Trial["withStores"] = (stage, engines, use) => {
+    loads.push(engines.map(({ name }) => name));
+    const records: EngineRecord[] = engines.map((engine) => ({ engine, starts: [] }));
+    const luck = records.map(() => loadNoise(random));
+    const start = async () => {
+      if (++starts === world.interruptAt) return stop.abort();
+      const speed = 1000 * (1 + random.nextDouble());
+      for (const [i, record] of records.entries()) {
+        const {
+          factor = 1,
+          failure,
+          diskBytes = 1000,
+          ...row
+        } = behave(record.engine.settings, stage);
+        nowNs += START_SECONDS * 1e9;
+        const opsPerSec = speed * factor * Math.exp(luck[i]! + noise(random));
+        const rows = new Map([["mix", { ...ROW, opsPerSec, ...row }]]);
+        if (failure === undefined) record.starts.push({ rows, diskBytes });
+        else record.failure = failure;
+      }
+    };
+    return use({ records, load: async () => {}, start });
+  };
+  const tuning = await tune({
+    base: { name: "e", engine: "e", settings: {} },
+    profiles: Object.entries(world.profiles).map(([name, settings]) => {
+      return { name, why: `${name} may help`, settings };
+    }),
+    ...{ workload: "mix", wishes: need === undefined ? [] : (parseWishes(need) as Wish[]) },
+    ...{ seconds: 120, clock: { now: () => nowNs }, signal: stop.signal, onPlan: () => {} },
+    withStores,
+  });
+  return { tuning: tuning!, loads };
+}
+
+const EIGHT = Object.fromEntries([..."abcdefgh"].map((name) => [name, { [name]: true }]));
+
+/** Multiplies the factors of the settings that are set. */
+function byFactors(factors: Readonly<Record<string, number>>): World["behave"] {
+  return (settings) => {
+    return { factor: Object.keys(settings).reduce((all, name) => all * (factors[name] ?? 1), 1) };
+  };
+}
+
+/** The noise of real starts (docs/choosing-settings.md). */
+const REAL = { noise: normal(0.08), loadNoise: normal(0.01) };
+
+async function answersOf(trials: number, factors: Readonly<Record<string, number>>) {
+  const all = [];
+  for (let seed = 1; seed <= trials; seed++) {
+    const { tuning } = await trialIn({
+      ...REAL,
+      profiles: EIGHT,
+      behave: byFactors(factors),
+      seed,
+    });
+    all.push(tuning);
+  }
+  return all;
+}
+
+test("of 100 answers at most one prefers settings that are equal (seeds 1 to 1,000)", async () => {
+  const answers = await answersOf(1000, {});
+  expect(answers.filter(({ verdict }) => verdict === "better").length).toBeLessThanOrEqual(10);
+  // Without the proof most of them would.
+  const lucky = answers.filter(({ tried }) =>
+    tried.candidates.some(({ gain }) => (gain?.ratio ?? 1) > 1.05),
+  );
+  expect(lucky.length).toBeGreaterThan(300);
+});
+
+test("a true 15 % is found in 80 of 100, in the announced starts (seeds 1 to 500)", async () => {
+  const answers = await answersOf(500, { c: 1.15 });
+  const chosen = answers.map((tuning) => chosenOf(tuning).profiles);
+  expect(chosen.filter((names) => names.includes("c")).length).toBeGreaterThanOrEqual(400);
+  expect(chosen.filter((names) => names.some((name) => name !== "c")).length).toBeLessThanOrEqual(
+    5,
+  );
+  expect(new Set(answers.map(({ tried }) => tried.choice.starts))).toEqual(new Set([4]));
+  const proofs = answers.map(({ proof }) => proof?.choice.starts ?? 0);
+  expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_STARTS_MAX);
+});
+
+test("winners are combined and loaded anew; of two for one setting, the faster", async () => {
+  const profiles = { a: { x: 1 }, b: { x: 2 }, c: { y: 1 }, same: { z: 1 } };
+  const { tuning, loads } = await trialIn({
+    profiles,
+    behave: ({ x = 0, y }) => {
+      return { factor: [1, 1.3, 1.5][Number(x)]! * (y ? 1.2 : 1), diskBytes: y ? 3072 : 2048 };
+    },
+  });
+  expect(loads).toEqual([
+    ["e", "e x=1", "e x=2", "e y=1", "e z=1"],
+    ["e", "e x=2 y=1"],
+  ]);
+  expect(chosenOf(tuning).gain!.ratio).toBeCloseTo(1.8, 1);
+  expect(tuningAnswer(tuning).replaceAll("\u202f", " ").split(". ")).toEqual([
+    "Take e x=2 y=1",
+    expect.stringMatching(/^Loaded anew, profiles b and c together were 1.8\d times as fast/),
+    "That takes 200 MiB of memory instead of 200 MiB, and 3.00 KiB on disk instead of 2.00 KiB.",
+  ]);
+});
+
+test("a lead that the new stores do not repeat is no answer", async () => {
+  const { tuning } = await trialIn({
+    profiles: EIGHT,
+    behave: ({ a }, stage) => ({ factor: a && stage === "profiles" ? 2 : 1 }),
+  });
+  expect([tuning.verdict, chosenOf(tuning).settings]).toEqual(["as-good", {}]);
+  expect(tuningAnswer(tuning)).toMatch(/^The defaults are as good\. Loaded anew, profile a was/);
+});
+
+test("a sure gain below 5 % does not count, and slower profiles need no proof", async () => {
+  const one = { a: { a: true } };
+  const small = await trialIn({
+    profiles: one,
+    behave: byFactors({ a: 1.02 }),
+    noise: normal(1e-4),
+  });
+  expect(tuningAnswer(small.tuning)).toMatch(/^The defaults are as good.* does not count\.$/);
+  const slow = await trialIn({ profiles: one, behave: byFactors({ a: 0.5 }) });
+  expect([slow.tuning.verdict, slow.loads.length]).toEqual(["as-good", 1]);
+});
+
+test.each<[string, Behaviour]>([
+  ["it does not open", { failure: "it does not open" }],
+  ["it puts work off", { factor: 3, compactionLeftBytes: 2 ** 30 }],
+  ["it works at another durability", { factor: 3, stats: { durability: "group" } }],
+  ["it does not keep disk < 2 kB", { factor: 3, diskBytes: 5000 }],
+])("a profile is out, with the reason: %s", async (reason, behaviour) => {
+  const { tuning } = await trialIn({
+    ...{ profiles: EIGHT, need: "disk < 2 kB" },
+    behave: ({ a, b }) => (a ? behaviour : { factor: b ? 1.5 : 1 }),
+  });
+  expect(chosenOf(tuning).settings).toEqual({ b: true });
+  expect(tuningText(tuning, [])).toContain(`a (e a=true): out: ${reason}`);
+});
+
+test("a profile whose files keep growing is out, and one that is only larger is not", async () => {
+  let grownBytes = 1000;
+  const behave = ({ a, b }: Settings) => {
+    if (!a) return b ? { factor: 1.5, diskBytes: 9000 } : {};
+    grownBytes += 200;
+    return { factor: 3, diskBytes: grownBytes };
+  };
+  const { tuning } = await trialIn({ profiles: EIGHT, behave });
+  expect(chosenOf(tuning).settings).toEqual({ b: true });
+  expect(tuningText(tuning, [])).toContain("out: it puts work off: its files grew");
+});
+
+test("the rate with compactions decides", async () => {
+  const settled = { ms: 1000, opsPerSec: 100 };
+  const behave = ({ a }: Settings) => (a ? { factor: 3, settled } : {});
+  expect((await trialIn({ profiles: { a: { a: true } }, behave })).tuning.verdict).toBe("as-good");
+});
+
+test("winners that do not work together leave the fastest of them", async () => {
+  const { tuning } = await trialIn({
+    profiles: EIGHT,
+    behave: (given) =>
+      given.a && given.b ? { failure: "no" } : byFactors({ a: 2, b: 3 })(given, ""),
+  });
+  expect(chosenOf(tuning).settings).toEqual({ b: true });
+});
+
+test("where the defaults break a limit, a slower profile that keeps it is the answer", async () => {
+  const { tuning } = await trialIn({
+    ...{ profiles: EIGHT, need: "disk < 2 kB" },
+    behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
+  });
+  expect(tuningAnswer(tuning)).toMatch(/^Take e a=true\..* The defaults do not keep disk < 2 kB\./);
+});
+
+test("defaults that fail leave nothing to compare with", async () => {
+  const behave = ({ a }: Settings) => (a ? {} : { failure: "out of memory" });
+  const { tuning } = await trialIn({ profiles: EIGHT, behave });
+  expect(tuningAnswer(tuning)).toBe("No answer: the defaults failed: out of memory");
+});
+
+test.each([3, 7])("Ctrl-C in start %i gives what is known, as not proved", async (interruptAt) => {
+  const { tuning } = await trialIn({ profiles: EIGHT, behave: byFactors({ a: 2 }), interruptAt });
+  expect([tuning.verdict, chosenOf(tuning).settings]).toEqual(["not-proved", {}]);
+  expect(tuningAnswer(tuning)).toMatch(/^Not proved.* profile a was \d/);
+});
+
+test("Ctrl-C before the second start has ended leaves no figures", async () => {
+  const { tuning } = await trialIn({ profiles: EIGHT, behave: () => ({}), interruptAt: 2 });
+  expect(tuning).toBeUndefined();
+});
