@@ -35,6 +35,11 @@ interface PackageJson {
   readonly version?: string;
 }
 
+/** The folder of package.json: a clone, or the installed package. */
+export function packageDir(): string {
+  return packageInfo().dir;
+}
+
 export function ringbenchVersion(): string {
   return packageInfo().version;
 }

@@ -50,6 +50,10 @@ export const VERBS: Verbs = {
     about: "compare latency, staleness and availability for every R and W",
     load: async () => (await import("./quorum.ts")).quorumVerb,
   },
+  new: {
+    about: "write a starter project: an engine of your own, or a gate for a repository",
+    load: async () => (await import("./new.ts")).newVerb,
+  },
   conform: {
     about: "run the conformance suite, and a short benchmark, on your own engine",
     load: async () => (await import("./conform.ts")).conformVerb,

@@ -269,6 +269,7 @@ export const BANS: readonly Ban[] = [
         reason: "has strace watch a process that writes",
       },
       { path: "bench/fault-suite/strace.ts", reason: "finds out whether strace works here" },
+      { path: "bench/cli/new-tarball.ts", reason: "lets npm pack ringbench for a new project" },
       { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
       { path: "bench/stores/served/cassandra-programs.ts", reason: "lets Maven download them" },
       RUNNER,

@@ -1,0 +1,17 @@
+name: perf-gate
+on: [pull_request, workflow_dispatch]
+permissions:
+  contents: read
+jobs:
+  gate:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The gate needs the commit that it compares with.
+          fetch-depth: 0
+      # If your build needs more than npm, set it up here.
+      - run: npm ci
+        working-directory: perf-gate
+      - run: npm run gate
+        working-directory: perf-gate
