@@ -14,7 +14,7 @@ import { steadinessOfStarts } from "./steady.ts";
 import type { Wish } from "./wishes.ts";
 
 /** Probability that any pair is ordered wrongly, over all looks. */
-export const ERROR = 0.01;
+const ERROR = 0.01;
 
 interface ChoiceOptions {
   /** The workload that the choice is for. */

@@ -86,6 +86,8 @@ interface Measured {
   readonly records: readonly EngineRecord[];
   /** Part of the allowed error that belongs to the look that ended the measurement. */
   readonly errorShare: number;
+  /** The mean time of one start of all engines. */
+  readonly startSeconds: number;
 }
 
 /** Loads the records, and starts the engines until the time is up or they are told apart. */
@@ -97,18 +99,21 @@ export async function measure(
   await run.load();
   const startNs = clock.now();
   let hasLooked = false;
+  let startSeconds = 0;
   for (let starts = 1; !signal.aborted; starts++) {
     await run.start();
     if (records.every(({ failure }) => failure !== undefined)) break;
-    const perStart = (clock.now() - startNs) / 1e9 / starts;
-    const wanted = Math.max(startsMin, Math.floor(seconds / perStart));
+    startSeconds = (clock.now() - startNs) / 1e9 / starts;
+    const wanted = Math.max(startsMin, Math.floor(seconds / startSeconds));
     if (starts >= wanted || signal.aborted) break;
-    onPlan(wanted - starts, (wanted - starts) * perStart * 1000);
+    onPlan(wanted - starts, (wanted - starts) * startSeconds * 1000);
     if (hasLooked || starts < STARTS_MIN || starts < wanted / 2) continue;
     hasLooked = true;
-    if (isDecided(records, EARLY_ERROR_SHARE)) return { records, errorShare: EARLY_ERROR_SHARE };
+    if (isDecided(records, EARLY_ERROR_SHARE)) {
+      return { records, errorShare: EARLY_ERROR_SHARE, startSeconds };
+    }
   }
-  return { records, errorShare: 1 - EARLY_ERROR_SHARE };
+  return { records, errorShare: 1 - EARLY_ERROR_SHARE, startSeconds };
 }
 
 /** Starts per bound: the curve shows where the disk begins to count, and ranks nothing. */

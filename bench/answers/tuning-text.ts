@@ -9,7 +9,7 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../../reports/format.ts";
-import { type Candidate, hasWon, isUsable, type Round, type Tuning } from "./tuning.ts";
+import { type Candidate, FOUND_FROM, hasWon, isUsable, type Round, type Tuning } from "./tuning.ts";
 
 /** The settings to take, as they were measured last. */
 export function chosenOf({ verdict, tried, proof }: Tuning): Candidate {
@@ -50,7 +50,7 @@ export function tuningAnswer(tuning: Tuning): string {
   const sentences =
     verdict === "better"
       ? [`take ${challenger!.engine}`, anew + lead, ...missed, ...costText(challenger!, defaults)]
-      : [missed[0] ?? `${theirs} are as good`, anew + lead, ...doubtText(challenger)];
+      : [missed[0] ?? `${theirs} are as good`, anew + lead, ...doubtText(challenger, tuning)];
   return sentences.map(sentenceOf).join(" ");
 }
 
@@ -68,14 +68,14 @@ function leadText(challenger: Candidate | undefined, theirs: string): string {
   return `${named} ${was} ${times}`;
 }
 
-/** An interval that reaches this far says more about the machine than about the settings. */
-const DOUBT_PERCENT = 15;
-
-function doubtText(challenger: Candidate | undefined): string[] {
+/** Why a lead does not count, or how long it takes to be sure that there is none. */
+function doubtText(challenger: Candidate | undefined, { tried: { noise } }: Tuning): string[] {
   if (challenger?.gain === undefined || !isUsable(challenger)) return [];
   const [least, most] = challenger.gain.ciPercent;
   if (least > 0) return ["a gain below 5 % does not count"];
-  return most < DOUBT_PERCENT ? [] : ["a longer --seconds narrows that"];
+  if (noise === undefined || 1 + most / 100 < FOUND_FROM) return [];
+  const differ = `starts differed by ${Math.round(100 * noise.deviation)} % here`;
+  return [`${differ}: to find a gain of 15 % takes --seconds ${noise.secondsNeeded}`];
 }
 
 function costText(chosen: Candidate, defaults: Candidate): string[] {

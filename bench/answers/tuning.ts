@@ -15,7 +15,7 @@ import type { Choice, ChoiceRow } from "../../reports/choice.ts";
 import { COUNTS_FROM } from "../../reports/choice-sentences.ts";
 import { compactionLeftText, formatBytes } from "../../reports/format.ts";
 import { withSettings } from "../targets/run-target.ts";
-import { choiceOf, ERROR, samplesOf } from "./choice.ts";
+import { choiceOf, samplesOf } from "./choice.ts";
 import { type MeasureOptions, measure, STARTS_MIN, type Starts } from "./measure.ts";
 import { deviationOf, type Lead, leadOf, startsToFind } from "./ordering.ts";
 import type { ComparedEngine, EngineRecord } from "./starts.ts";
@@ -23,8 +23,10 @@ import type { Wish } from "./wishes.ts";
 
 type Settings = EngineOptions["settings"];
 
+/** Half of what `choose` allows, since no number of starts evens out the luck of a load. */
+const ERROR = 0.005;
 /** The proof has enough starts to find a gain of this factor, unless that takes more than these. */
-const FOUND_FROM = 1.15;
+export const FOUND_FROM = 1.15;
 export const PROOF_STARTS_MAX = 24;
 /** The part of the time that is for the profiles; the rest is for the proof. */
 export const PROFILES_SHARE = 2 / 3;
@@ -62,6 +64,15 @@ export interface Round {
   readonly choice: Choice;
   /** The defaults first. */
   readonly candidates: readonly Candidate[];
+  /** Absent if fewer than two stores have figures. */
+  readonly noise?: Noise;
+}
+
+interface Noise {
+  /** How far the starts of a store differ, as `deviationOf` has it. */
+  readonly deviation: number;
+  /** The time of a trial that finds a gain of `FOUND_FROM` in spite of that. */
+  readonly secondsNeeded: number;
 }
 
 export interface Tuning {
@@ -89,7 +100,7 @@ export async function tune(trial: Trial): Promise<Tuning | undefined> {
   const winners = winnersOf(tried.candidates, profiles);
   if (winners.length === 0) return { verdict: "as-good", tried };
   const prove = (chosen: readonly Candidate[]) => {
-    const again = { seconds: seconds - plan.seconds, startsMin: proofStarts(trial, tried, chosen) };
+    const again = { seconds: seconds - plan.seconds, startsMin: proofStarts(tried, chosen) };
     return measureRound(trial, "proof", [defaults, combine(chosen, trial)], again);
   };
   let proof = await prove(winners);
@@ -153,9 +164,9 @@ function combine(winners: readonly Candidate[], { base, profiles }: Trial): Entr
 }
 
 /** A gain that is surely large needs fewer starts than the smallest that is to be found. */
-function proofStarts({ workload }: Trial, tried: Round, [fastest]: readonly Candidate[]): number {
+function proofStarts(tried: Round, [fastest]: readonly Candidate[]): number {
   const ratio = Math.max(FOUND_FROM, 1 + fastest!.gain!.ciPercent[0] / 100);
-  const deviation = deviationOf(samplesOf(tried.records, workload));
+  const { deviation } = tried.noise!;
   return startsToFind({ ratio, deviation, error: ERROR }, STARTS_MIN, PROOF_STARTS_MAX);
 }
 
@@ -169,7 +180,7 @@ async function measureRound(
   const engines = entries.map(({ settings }) => {
     return { name: withSettings(engine, settings), engine, settings };
   });
-  const { records, errorShare } = await trial.withStores(stage, engines, (run) => {
+  const { records, errorShare, startSeconds } = await trial.withStores(stage, engines, (run) => {
     return measure(run, {
       ...{ ...trial, ...plan },
       isDecided: (all, share) => roundOf(trial, entries, all, share).candidates.every(isDecided),
@@ -177,7 +188,23 @@ async function measureRound(
   });
   const left = records.filter(({ failure }) => failure === undefined);
   if (left.some(({ starts }) => starts.length < 2)) return undefined;
-  return roundOf(trial, entries, records, errorShare);
+  const samples = samplesOf(records, trial.workload);
+  const round = roundOf(trial, entries, records, errorShare);
+  if (samples.size < 2) return round;
+  return { ...round, noise: noiseOf(deviationOf(samples), startSeconds, samples.size) };
+}
+
+/** With means as exact as this, a gain of 15 % is the best of eight in 19 of 20 trials. */
+const STANDARD_ERROR_MAX = 0.04;
+/** A machine that needs more is not fit for the question. */
+const STARTS_MAX = 1000;
+
+function noiseOf(deviation: number, startSeconds: number, stores: number): Noise {
+  const profilesSeconds = Math.ceil((deviation / STANDARD_ERROR_MAX) ** 2) * startSeconds;
+  const sought = { ratio: FOUND_FROM, deviation, error: ERROR };
+  const proofSeconds = (startsToFind(sought, STARTS_MIN, STARTS_MAX) * 2 * startSeconds) / stores;
+  const seconds = Math.max(profilesSeconds / PROFILES_SHARE, proofSeconds / (1 - PROFILES_SHARE));
+  return { deviation, secondsNeeded: 60 * Math.ceil(seconds / 60) };
 }
 
 /** Whether more starts would change nothing: it is surely above or below the gain that counts. */

@@ -78,6 +78,7 @@ export function tuningDocument(answered: Answered) {
     gain: challenger?.gain && { ...challenger.gain, settings: challenger.settings },
     cost: { peakMemoryBytes: costOf("peakMemoryBytes"), diskBytes: costOf("diskBytes") },
     ...{ tried: tried.candidates, proof: proof?.candidates, scale: asked.scale },
+    noise: tried.noise,
     starts: { profiles: tried.choice.starts, proof: proof?.choice.starts ?? 0 },
   };
 }

@@ -53,12 +53,16 @@ export function shapeOfTrial({ traffic, seconds, profiles = [] }: Prepared) {
   return shapeOf(traffic.isWriting, (PROFILES_SHARE * seconds) / starts);
 }
 
+/** The syncs and compactions at the end of a start that writes take about this. */
+const SETTLING_MS = 1500;
+
 /** How long the trials take. The length of a proof follows from the noise, which is not known. */
 export function trialPlanText(asked: readonly Prepared[]): string {
   const totalMs = (proofStarts: number) => {
     return asked.reduce((sum, question) => {
       const { seconds, profiles = [] } = question;
-      const oneMs = startMs(shapeOfTrial(question));
+      const oneMs =
+        startMs(shapeOfTrial(question)) + (question.traffic.isWriting ? SETTLING_MS : 0);
       const stageMs = (stores: number, starts: number, share: number) => {
         const measuredMs = Math.max(stores * starts * oneMs, 1000 * share * seconds);
         return stores * (loadingMs(question) + oneMs) + measuredMs;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { EngineRecord } from "../../../bench/answers/starts.ts";
-import { PROOF_STARTS_MAX, type Trial, tune } from "../../../bench/answers/tuning.ts";
+import { PROOF_STARTS_MAX, type Trial, type Tuning, tune } from "../../../bench/answers/tuning.ts";
 import { chosenOf, tuningAnswer, tuningText } from "../../../bench/answers/tuning-text.ts";
 import { parseWishes, type Wish } from "../../../bench/answers/wishes.ts";
 import type { EngineOptions } from "../../../engines/engine.ts";
@@ -29,6 +29,7 @@ interface World {
   /** The same for a load, which all its starts share. */
   readonly loadNoise?: (random: Random) => number;
   readonly seed?: number;
+  readonly seconds?: number;
   readonly need?: string;
   /** Ctrl-C comes in the start of this number, counted over all stages. */
   readonly interruptAt?: number;
@@ -41,7 +42,10 @@ function normal(deviation: number): (random: Random) => number {
   };
 }
 
-/** Runs the real method on made-up starts, on a machine whose speed halves and doubles. */
+/**
+ * Runs the real method on made-up starts, on a machine whose speed halves and doubles.
+ * Trials have the seeds from 1 on.
+ */
 async function trialIn(world: World) {
   const { behave, noise = normal(0.01), loadNoise = () => 0, seed = 1, need } = world;
   const random = new Random(seed);
@@ -77,7 +81,12 @@ async function trialIn(world: World) {
       return { name, why: `${name} may help`, settings };
     }),
     ...{ workload: "mix", wishes: need === undefined ? [] : (parseWishes(need) as Wish[]) },
-    ...{ seconds: 120, clock: { now: () => nowNs }, signal: stop.signal, onPlan: () => {} },
+    ...{
+      seconds: world.seconds ?? 120,
+      clock: { now: () => nowNs },
+      signal: stop.signal,
+      onPlan: () => {},
+    },
     withStores,
   });
   return { tuning: tuning!, loads };
@@ -92,43 +101,47 @@ function byFactors(factors: Readonly<Record<string, number>>): World["behave"] {
   };
 }
 
-/** The noise of real starts (docs/choosing-settings.md). */
-const REAL = { noise: normal(0.08), loadNoise: normal(0.01) };
+/** Starts differ by this much on a calm machine, and on a rough one (docs/choosing-settings.md). */
+const [CALM, ROUGH] = [0.08, 0.2];
 
-async function answersOf(trials: number, factors: Readonly<Record<string, number>>) {
+async function answersOf(trials: number, deviation: number, gain: number, seconds = 120) {
+  const noises = { noise: normal(deviation), loadNoise: normal(0.01) };
+  const world = { ...noises, profiles: EIGHT, behave: byFactors({ c: gain }), seconds };
   const all = [];
-  for (let seed = 1; seed <= trials; seed++) {
-    const { tuning } = await trialIn({
-      ...REAL,
-      profiles: EIGHT,
-      behave: byFactors(factors),
-      seed,
-    });
-    all.push(tuning);
-  }
+  for (let seed = 1; seed <= trials; seed++) all.push((await trialIn({ ...world, seed })).tuning);
   return all;
 }
 
-test("of 100 answers at most one prefers settings that are equal (seeds 1 to 1,000)", async () => {
-  const answers = await answersOf(1000, {});
-  expect(answers.filter(({ verdict }) => verdict === "better").length).toBeLessThanOrEqual(10);
+function shareOf(answers: readonly Tuning[], isCounted: (profiles: readonly string[]) => boolean) {
+  return answers.filter((tuning) => isCounted(chosenOf(tuning).profiles)).length / answers.length;
+}
+
+test.each([CALM, ROUGH])("noise %f: at most 1 of 100 prefers equal settings", async (deviation) => {
+  const answers = await answersOf(500, deviation, 1);
+  expect(shareOf(answers, ({ length }) => length > 0)).toBeLessThanOrEqual(0.01);
   // Without the proof most of them would.
-  const lucky = answers.filter(({ tried }) =>
-    tried.candidates.some(({ gain }) => (gain?.ratio ?? 1) > 1.05),
-  );
-  expect(lucky.length).toBeGreaterThan(300);
+  const lucky = answers.filter(({ tried }) => {
+    return tried.candidates.some(({ gain }) => (gain?.ratio ?? 1) > 1.05);
+  });
+  expect(lucky.length).toBeGreaterThan(250);
 });
 
-test("a true 15 % is found in 80 of 100, in the announced starts (seeds 1 to 500)", async () => {
-  const answers = await answersOf(500, { c: 1.15 });
-  const chosen = answers.map((tuning) => chosenOf(tuning).profiles);
-  expect(chosen.filter((names) => names.includes("c")).length).toBeGreaterThanOrEqual(400);
-  expect(chosen.filter((names) => names.some((name) => name !== "c")).length).toBeLessThanOrEqual(
-    5,
-  );
+test("on a calm machine a true 15 % is found in 80 of 100, in the usual time", async () => {
+  const answers = await answersOf(500, CALM, 1.15);
+  expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
+  expect(shareOf(answers, (names) => names.some((name) => name !== "c"))).toBeLessThanOrEqual(0.01);
   expect(new Set(answers.map(({ tried }) => tried.choice.starts))).toEqual(new Set([4]));
   const proofs = answers.map(({ proof }) => proof?.choice.starts ?? 0);
   expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_STARTS_MAX);
+});
+
+test("on a rough one it is found as often in the time that the first answer names", async () => {
+  const first = await answersOf(100, ROUGH, 1.15);
+  const named = first.flatMap((tuning) => /--seconds (\d+)/.exec(tuningAnswer(tuning))?.[1] ?? []);
+  expect(named.length).toBeGreaterThan(50);
+  const seconds = named.map(Number).sort((a, b) => a - b)[named.length >> 1]!;
+  const answers = await answersOf(200, ROUGH, 1.15, seconds);
+  expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
 });
 
 test("winners are combined and loaded anew; of two for one setting, the faster", async () => {
