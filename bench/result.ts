@@ -31,6 +31,7 @@ export interface ResultFacts {
   readonly choices?: Result["choices"];
   readonly answer?: Result["answer"];
   readonly claims?: Result["claims"];
+  readonly repeats?: Result["repeats"];
   readonly experiment?: Result["experiment"];
   readonly engineDefaults?: Result["engineDefaults"];
   readonly modules?: Result["modules"];
@@ -60,6 +61,7 @@ export function makeResult(facts: ResultFacts): Result {
     ...(facts.choices === undefined ? {} : { choices: facts.choices }),
     ...(facts.answer === undefined ? {} : { answer: facts.answer }),
     ...(facts.claims === undefined ? {} : { claims: facts.claims }),
+    ...(facts.repeats === undefined ? {} : { repeats: facts.repeats }),
   };
 }
 

@@ -71,6 +71,13 @@ export function countedVerdicts(claims: readonly JudgedClaim[]): ClaimVerdict[] 
   return counted.map(({ verdict }) => verdict);
 }
 
+/** Whether a repetition has found what the result before it has; `holds` if it agrees. */
+export function countedRepeat(claims: readonly JudgedClaim[]): ClaimVerdict {
+  const verdicts = claims.map((claim) => (failsAgain(claim) ? "holds" : claim.verdict));
+  if (verdicts.includes("fails")) return "fails";
+  return verdicts.length === 0 || verdicts.includes("undecided") ? "undecided" : "holds";
+}
+
 /** `28 of 30 claims hold, 1 fails, 1 is undecided.` */
 export function claimsSummary(claims: readonly JudgedClaim[]): string {
   const countOf = (verdict: ClaimVerdict) =>

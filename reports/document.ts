@@ -9,6 +9,7 @@
  * - `REPORT_VERSION`: the JSON has another schema version, or is not a result.
  * - `REPORT_SCHEMA`: a field is missing or invalid; `field` names it.
  * - `REPORT_HISTOGRAM`: a histogram in the result cannot be decoded; `field` names it.
+ * - `REPORT_UNSOUND`: a result contradicts itself, or was changed after it was published.
  * - `REPORT_PACKAGE`: the package that draws charts for files is not installed.
  */
 export type ReportErrorCode =
@@ -16,6 +17,7 @@ export type ReportErrorCode =
   | "REPORT_VERSION"
   | "REPORT_SCHEMA"
   | "REPORT_HISTOGRAM"
+  | "REPORT_UNSOUND"
   | "REPORT_PACKAGE";
 
 export class ReportError extends Error {

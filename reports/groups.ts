@@ -167,7 +167,7 @@ function differences(
 }
 
 /** Key of the hardware and system: figures are compared only between machines with equal keys. */
-function machineKey(environment: Environment): string {
+export function machineKey(environment: Environment): string {
   const { cpuModel, cores, memoryBytes, platform, fileSystem } = environment;
   // The kernel reserves a varying amount at each boot, so memory is compared in whole GiB.
   const memoryGiB = Math.round(memoryBytes / 1024 ** 3);

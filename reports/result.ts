@@ -514,6 +514,8 @@ export const resultSchema = z.object({
   claims: z.array(claimSchema).optional(),
   /** The answer to what was asked of quorums or settings; absent where nothing was. */
   answer: answerSchema.optional(),
+  /** The address (published.ts) of the result that `run` has repeated with this one. */
+  repeats: z.string().optional(),
 });
 
 export type Latency = z.infer<typeof latencySchema>;

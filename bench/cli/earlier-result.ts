@@ -4,7 +4,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { formatCommand } from "../../reports/format.ts";
-import { parseResult, type Result } from "../../reports/result.ts";
+import { parseAnyResult } from "../../reports/published.ts";
+import type { Result } from "../../reports/result.ts";
 import { makeFolders } from "../data-dir.ts";
 import { readInput } from "../input-file.ts";
 import { sha256Of } from "../package-info.ts";
@@ -30,7 +31,7 @@ export function earlierResult(given: string): EarlierResult | undefined {
   if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
   const text = readInput(file);
   if (!/^\s*\{\s*"schemaVersion"/.test(text)) return undefined;
-  const result = parseResult(text, file);
+  const result = parseAnyResult(text, file);
   if (result.experiment !== undefined) return result as EarlierResult;
   const cure = "repeat it, and compare the two with `ringbench report A B --out DIR`";
   throw new UsageError(

@@ -53,6 +53,7 @@ const OTHER_EXITS: Readonly<
   REPORT_VERSION: Exit.failed,
   REPORT_SCHEMA: Exit.failed,
   REPORT_HISTOGRAM: Exit.failed,
+  REPORT_UNSOUND: Exit.bad,
   REPORT_PACKAGE: Exit.failed,
   PBS_LATENCY_FILE: Exit.usage,
   SIMULATION_STRAY_CALL: Exit.failed,

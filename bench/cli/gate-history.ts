@@ -18,7 +18,11 @@ import {
   trendText,
 } from "../gate/trend.ts";
 import { readInput } from "../input-file.ts";
-import { type ChangePointSettings, findChangePoints } from "../measure/change-points.ts";
+import {
+  CHANGE_POINT_DEFAULTS,
+  type ChangePointSettings,
+  findChangePoints,
+} from "../measure/change-points.ts";
 import { Exit, parseList, UsageError } from "../usage.ts";
 import type { CliContext } from "./context.ts";
 import { checkFolder } from "./files.ts";
@@ -162,7 +166,11 @@ interface SeriesFlags extends ChangeFlags {
 
 function addChangeFlags(command: Command): Command {
   return command
-    .option("--window <values>", "number of values in the first pass", "50")
+    .option(
+      "--window <values>",
+      "number of values in the first pass",
+      `${CHANGE_POINT_DEFAULTS.windowLength}`,
+    )
     .option("--p <p>", "maximum probability of a change by chance (default: 0.0001)")
     .option("--min-magnitude <part>", "smaller changes do not count (default: 0.05)")
     .option("--min-segment <values>", "minimum number of values between changes (default: 3)")
@@ -176,9 +184,14 @@ function settingsOf(flags: ChangeFlags): ChangePointSettings {
       "--min-segment has no effect with --otava, which takes levels of any length",
     );
   }
+  const usual = CHANGE_POINT_DEFAULTS;
   const defaults = likeOtava
     ? { p: "0.001", minMagnitude: "0", minSegment: "1" }
-    : { p: "0.0001", minMagnitude: "0.05", minSegment: "3" };
+    : {
+        p: `${usual.maxP}`,
+        minMagnitude: `${usual.minMagnitude}`,
+        minSegment: `${usual.minSegment}`,
+      };
   const { p, minMagnitude, minSegment } = { ...defaults, ...flags };
   return {
     windowLength: parseCount("--window", flags.window, { min: 2, max: 10_000 }),

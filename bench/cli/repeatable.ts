@@ -3,6 +3,7 @@
 
 import type { Command } from "commander";
 import type { JudgedClaim } from "../../reports/claims.ts";
+import { addressOf } from "../../reports/published.ts";
 import type { Result, Row } from "../../reports/result.ts";
 import { defaultsOf, type EngineRun } from "../plan/engine-defaults.ts";
 import type { ResultFacts } from "../result.ts";
@@ -32,12 +33,14 @@ interface Measured {
 
 type SomeFlags = Readonly<Record<string, SavedFlags[string] | undefined>>;
 
+type Repeating = "argv" | "experiment" | "engineDefaults" | "modules" | "claims" | "repeats";
+
 /** The fields of a result that repeat it, and its comparison with the result that it repeats. */
 export async function repeatable(
   context: CliContext,
   command: Command,
   { rows, runs, own, instead }: Measured,
-): Promise<Pick<ResultFacts, "argv" | "experiment" | "engineDefaults" | "modules" | "claims">> {
+): Promise<Pick<ResultFacts, Repeating>> {
   const modules = modulesOf(runs, command.opts<{ withCode?: true }>().withCode === true);
   const targets = runs.map(({ target = "engine" }) => target);
   const claims = await comparedWith(context, context.earlier, rows);
@@ -56,6 +59,7 @@ export async function repeatable(
     engineDefaults: await defaultsOf(runs),
     ...(modules.length > 0 && { modules }),
     ...(claims.length > 0 && { claims }),
+    ...(context.earlier && { repeats: addressOf(context.earlier) }),
   };
 }
 

@@ -20,6 +20,7 @@ import {
   spread,
   subjectsOf,
 } from "../../reports/groups.ts";
+import { addressOf } from "../../reports/published.ts";
 import type { Result, Row } from "../../reports/result.ts";
 import { advise, type QuorumRow, quorumRowOf } from "../answers/quorum-advice.ts";
 import { leftoverDataDirs, makeFolders } from "../data-dir.ts";
@@ -408,7 +409,7 @@ async function measure(context: CliContext, work: Work): Promise<Exit> {
     const result = makeResult({
       ...{ kind: "experiment", title, startedAtMs, argv: context.argv, seed },
       ...{ environment, config: configOf(work), skipped: absent },
-      ...outcome,
+      ...{ ...outcome, repeats: earlier && addressOf(earlier) },
       ...(claims.length > 0 && { claims }),
       experiment: writtenExperiment(experiment, plan.runs),
       engineDefaults: await defaultsOf(plan.runs),

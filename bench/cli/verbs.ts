@@ -30,6 +30,10 @@ export const VERBS: Verbs = {
     about: "write the charts of a result as SVG, PDF and CSV",
     load: async () => (await import("./charts.ts")).chartsVerb,
   },
+  publish: {
+    about: "add results to a site with fixed addresses, or check a contribution",
+    load: async () => (await import("./publish.ts")).publishVerb,
+  },
   gate: {
     about: "detect performance regressions between two versions",
     load: async () => (await import("./gate.ts")).gateVerb,

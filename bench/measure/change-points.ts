@@ -22,6 +22,11 @@ export interface ChangePointSettings {
   readonly likeOtava: boolean;
 }
 
+export const CHANGE_POINT_DEFAULTS: ChangePointSettings = {
+  ...{ windowLength: 50, maxP: 0.0001, minMagnitude: 0.05, minSegment: 3 },
+  likeOtava: false,
+};
+
 export interface ChangePoint {
   /** Index of the first value on the new level. */
   readonly index: number;

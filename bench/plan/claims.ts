@@ -76,8 +76,34 @@ export function judgeAgain(
   again: readonly Row[],
 ): JudgedClaim[] {
   const cells = cellsOf(again);
-  const given = claimsOf(rows, `the result of ${startedAt.slice(0, 10)}`);
+  const given = claimsOf(rows, `${OF_A_RESULT}${startedAt.slice(0, 10)}`);
   return judgeAll(given, cells, (claim) => mistakeIn(claim, cells));
+}
+
+const OF_A_RESULT = "the result of ";
+
+/**
+ * Judges the claims of a result once more. Undefined for those that only its plan can judge: they
+ * name an entry of the experiment, or share their error with a claim that does.
+ */
+export function judgeStored(
+  stored: readonly JudgedClaim[],
+  rows: readonly Row[],
+): (JudgedClaim | undefined)[] {
+  const cells = cellsOf(rows);
+  const judged = new Map<JudgedClaim, JudgedClaim>();
+  const together = Map.groupBy(stored, ({ source }) => source?.startsWith(OF_A_RESULT) === true);
+  for (const some of together.values()) {
+    const fitting = some.filter(({ claim }) => mistakeIn(claim, cells) === undefined);
+    const isLacking = some.some((each) => !fitting.includes(each) && each.measured !== undefined);
+    if (isLacking) continue;
+    const again = judgeClaims(
+      fitting.map(({ claim }) => ({ claim })),
+      cells,
+    );
+    for (const [i, each] of fitting.entries()) judged.set(each, again[i]!);
+  }
+  return stored.map((each) => judged.get(each));
 }
 
 /** @param whyNot why a claim cannot be judged, which leaves it undecided */

@@ -5,17 +5,18 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { createRequire, stripTypeScriptTypes } from "node:module";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "../palette.ts";
 import type { ChartSpec, ChartTheme, PageData } from "./chart-spec.ts";
+import { clientScript } from "./client-script.ts";
 import { html, type Markup, raw, scriptJson } from "./markup.ts";
 import { styleSheet } from "./style.ts";
 
 export function htmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
   const themes = { light: chartTheme("light"), dark: chartTheme("dark") };
   const data: PageData = { themes, charts };
-  scripts ??= { libraries: [readChartLibrary(), readSvgLibrary()], client: readClient() };
+  scripts ??= { libraries: [readChartLibrary(), readSvgLibrary()], client: clientScript(CLIENT) };
   const { libraries, client } = scripts;
   const sources = [...libraries, client].map((script) => `'sha256-${sha256(script)}'`).join(" ");
   const policy = [
@@ -86,28 +87,6 @@ const CLIENT = [
   new URL("./client/tables.ts", import.meta.url),
   new URL("./client/report.ts", import.meta.url),
 ];
-
-/** The modules as one script, without types, imports and exports. */
-function readClient(): string {
-  const source = CLIENT.map((url) => readFileSync(url, "utf8")).join("\n");
-  const script = withoutTypes(source)
-    .replace(/^import [^;]*;$/gm, "")
-    .replace(/^export (?:\{\};$)?/gm, "")
-    .replace(/^\s*\n|[ \t]+$/gm, "");
-  return `"use strict";\n(() => {\n${script}})();\n`;
-}
-
-/** The published package has JavaScript already, which this leaves as it is. */
-function withoutTypes(source: string): string {
-  // Node warns that this function is experimental.
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return stripTypeScriptTypes(source);
-  } finally {
-    process.emitWarning = emitWarning;
-  }
-}
 
 let scripts: { readonly libraries: readonly string[]; readonly client: string } | undefined;
 

@@ -193,6 +193,8 @@ export const BANS: readonly Ban[] = [
       GUARD,
       { path: "reports/files/write.ts", reason: "puts reports on the disk" },
       { path: "reports/page/page.ts", reason: "reads chart.js out of its package" },
+      { path: "reports/page/client-script.ts", reason: "reads the modules of a page's script" },
+      { path: "bench/publish/site.ts", reason: "keeps the folder of a site" },
     ],
   },
   {

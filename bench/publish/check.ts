@@ -1,0 +1,89 @@
+// `publish --check`: what is wrong with a contribution, and what it lacks.
+
+import { parseJson, ReportError } from "../../reports/document.ts";
+import {
+  addressOf,
+  digestOf,
+  isPublished,
+  type Published,
+  parsePublished,
+  publishedText,
+} from "../../reports/published.ts";
+import { parseResult, type Result } from "../../reports/result.ts";
+import { readInput } from "../input-file.ts";
+import { fileProblems, type Site } from "./site.ts";
+import { contradictionsOf, gapsOf, whyNotRepeated } from "./soundness.ts";
+
+/** A result as a command has written it, or as a site has it. */
+export interface Contribution extends Partial<Published> {
+  readonly result: Result;
+  readonly file: string;
+  readonly text: string;
+}
+
+/** Throws ReportError for a file that is damaged, or has an unknown version. */
+export function readContribution(file: string): Contribution {
+  const text = readInput(file);
+  if (isPublished(parseJson(text, file))) return { file, text, ...parsePublished(text, file) };
+  return { file, text, result: parseResult(text, file) };
+}
+
+/** Reasons to refuse it. Throws ReportError for a damaged histogram. */
+export function problemsOf(contribution: Contribution, site: Site | undefined): string[] {
+  const { file, result, publisher, isSealed = true } = contribution;
+  const licence = site?.settings.licence;
+  const there =
+    site?.fileOf(addressOf(result)) === file ? undefined : site?.read(addressOf(result));
+  return [
+    ...contradictionsOf(result),
+    ...(publisher === undefined ? [] : fileProblems(file, { result, publisher, isSealed })),
+    ...(publisher === undefined || licence === undefined || publisher.licence === licence
+      ? []
+      : [`its data are under ${publisher.licence}, and the site takes ${licence}`]),
+    ...(there === undefined || isSameRun(result, there.result)
+      ? []
+      : [`the site has this run as ${addressOf(result)}, with other figures`]),
+  ];
+}
+
+/** Whether two results have the same figures, as far as every site keeps them. */
+export function isSameRun(left: Result, right: Result): boolean {
+  const [ours, theirs] = [left, right].map((result) => {
+    const text = publishedText(result, { makerOf: [], licence: "" });
+    const { rows } = parsePublished(text, "a result").result;
+    return digestOf(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
+  });
+  return ours === theirs;
+}
+
+export interface Checked {
+  readonly file: string;
+  readonly isSound: boolean;
+  readonly problems: readonly string[];
+  /** What would make it worth more. */
+  readonly missing: readonly string[];
+  /** Whether CI may repeat it, and if not, why. */
+  readonly isRepeatable: boolean;
+  readonly whyNotRepeatable?: string;
+}
+
+export function check(file: string, site: Site | undefined): Checked {
+  try {
+    const contribution = readContribution(file);
+    const { result, publisher } = contribution;
+    const problems = problemsOf(contribution, site);
+    const isSound = problems.length === 0;
+    const why = whyNotRepeated(result);
+    return {
+      ...{ file, isSound, problems, missing: isSound ? gapsOf(result, publisher) : [] },
+      ...{ isRepeatable: isSound && why === undefined },
+      ...(why !== undefined && { whyNotRepeatable: why }),
+    };
+  } catch (error) {
+    if (!(error instanceof ReportError)) throw error;
+    const problem = error.message.startsWith(file)
+      ? error.message.slice(file.length).replace(/^: /, "").replace(/^ /, "it ")
+      : error.message;
+    return { file, isSound: false, problems: [problem], missing: [], isRepeatable: false };
+  }
+}

@@ -1,0 +1,262 @@
+// The folder of a site.
+//
+//   site.json                     its title, and the licence of its data
+//   data/ADDRESS.json             a result (reports/published.ts)
+//   data/ADDRESS.notice.json      says that it is corrected or withdrawn
+//
+// All other files are built from these, and Git ignores them. So contributions never conflict.
+//
+// Invariants:
+//  I1. A file in data/ is written once, and never changed.
+//  I2. A build gives the same pages whatever was built before. `.built.json` only saves time: it
+//      has the summary of each result, and what each page was made from.
+
+import fs from "node:fs";
+import path from "node:path";
+import type { z } from "zod";
+import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
+import { parseJson, ReportError } from "../../reports/document.ts";
+import { addressOf, digestOf, type Published, parsePublished } from "../../reports/published.ts";
+import {
+  type Listed,
+  listAll,
+  type Notice,
+  noticeSchema,
+  questionsOf,
+  type SiteSettings,
+  settingsSchema,
+} from "../../reports/site/catalogue.ts";
+import {
+  dataPath,
+  questionPath,
+  resultPath,
+  siteScript,
+  siteStyle,
+} from "../../reports/site/frame.ts";
+import { listPages } from "../../reports/site/lists.ts";
+import { questionPage, resultPage } from "../../reports/site/pages.ts";
+import { type Summary, summaryOf } from "../../reports/site/summary.ts";
+import { makeFolders } from "../data-dir.ts";
+import { readInput } from "../input-file.ts";
+import { CHANGE_POINT_DEFAULTS, findChangePoints } from "../measure/change-points.ts";
+import { ringbenchVersion } from "../package-info.ts";
+import { UsageError } from "../usage.ts";
+import { contradictionsOf } from "./soundness.ts";
+
+const SETTINGS = "site.json";
+const BUILT = ".built.json";
+const NOTICE = ".notice.json";
+const NEW_SITE: SiteSettings = { title: "Results of key-value stores", licence: "CC-BY-4.0" };
+const BUILT_NAMES = [
+  ...[BUILT, "index.html", "answers.html", "results.html", "rules.html", "all.csv"],
+  ...["site.css", "site.js", "r", "q"],
+];
+
+interface Built {
+  /** The version of ringbench, and the settings of the site. */
+  readonly by: string;
+  readonly results: Record<string, { readonly stamp: string; readonly summary: Summary }>;
+  /** By the path of a page, a digest of what it shows. */
+  readonly pages: Record<string, string>;
+}
+
+/** Reasons to refuse a file of a site, beside what its result says of itself. */
+export function fileProblems(file: string, { result, isSealed }: Published): string[] {
+  const address = addressOf(result);
+  const isInSite = path.basename(path.dirname(path.resolve(file))) === "data";
+  return [
+    ...(isSealed
+      ? []
+      : ["it does not match its checksum: it was changed after `publish` wrote it"]),
+    ...(!isInSite || path.basename(file) === `${address}.json`
+      ? []
+      : [`its name must be its address, ${address}.json`]),
+  ];
+}
+
+export function unsound(file: string, problems: readonly string[]): ReportError {
+  const more = problems.length > 1 ? ` (and ${problems.length - 1} more: see publish --check)` : "";
+  return new ReportError("REPORT_UNSOUND", `${file}: ${problems[0]}${more}`);
+}
+
+export class Site {
+  readonly dir: string;
+  readonly settings: SiteSettings;
+  readonly isNew: boolean;
+
+  /** Writes nothing. Throws UsageError for a folder whose files a site would replace. */
+  constructor(dir: string) {
+    this.dir = dir;
+    this.isNew = !this.#has(SETTINGS);
+    const taken = this.isNew ? BUILT_NAMES.find((name) => this.#has(name)) : undefined;
+    if (taken !== undefined) {
+      throw new UsageError(
+        `--to ${dir} has ${taken}, and no ${SETTINGS}: name a site, or a new folder`,
+      );
+    }
+    this.settings = this.isNew ? NEW_SITE : this.#parse(SETTINGS, settingsSchema);
+  }
+
+  /** The addresses of its results. */
+  addresses(): string[] {
+    const results = this.#dataFiles().filter((name) => !name.endsWith(NOTICE));
+    return results.map((name) => path.basename(name, ".json"));
+  }
+
+  fileOf(address: string): string {
+    return path.join(this.dir, dataPath(address));
+  }
+
+  /** Undefined if the site has no such result. Throws ReportError for a damaged one. */
+  read(address: string): Published | undefined {
+    const file = this.fileOf(address);
+    return fs.existsSync(file) ? parsePublished(readInput(file), file) : undefined;
+  }
+
+  /** By address. Throws ReportError for a damaged one, and for one that names no result. */
+  notices(): Map<string, Notice> {
+    const names = this.#dataFiles().filter((name) => name.endsWith(NOTICE));
+    const known = new Set(this.addresses());
+    return new Map(
+      names.map((name) => {
+        const [address, file] = [path.basename(name, NOTICE), `data/${name}`];
+        const notice = this.#parse(file, noticeSchema);
+        const lacking = [address, notice.correctedBy ?? address].find((each) => !known.has(each));
+        if (lacking === undefined) return [address, notice];
+        throw unsound(path.join(this.dir, file), [`the site has no result ${lacking}`]);
+      }),
+    );
+  }
+
+  add(address: string, text: string): void {
+    this.#create();
+    saveFile(this.fileOf(address), text);
+  }
+
+  addNotice(address: string, notice: Notice): void {
+    const file = path.join(this.dir, "data", `${address}${NOTICE}`);
+    saveFile(file, `${JSON.stringify(notice, null, 2)}\n`);
+  }
+
+  /**
+   * Writes the pages that have changed, and returns the number of results. Throws ReportError, and
+   * writes none, if a result is not sound.
+   *
+   * @param isWhole reads every result again
+   */
+  build(isWhole: boolean, onProgress: (done: number, all: number) => void): number {
+    const by = digestOf([ringbenchVersion(), this.settings]);
+    const found = isWhole ? undefined : this.#readBuilt();
+    const before = found?.by === by ? found : undefined;
+    const built: Built = { by, results: {}, pages: {} };
+    const fresh = new Map<string, Published>();
+    const addresses = this.addresses();
+    for (const [i, address] of addresses.entries()) {
+      const { size, mtimeMs, ctimeMs } = fs.statSync(this.fileOf(address));
+      const stamp = `${size} ${mtimeMs} ${ctimeMs}`;
+      const known = before?.results[address];
+      if (known?.stamp !== stamp) fresh.set(address, this.#readSound(address));
+      const summary = known?.stamp === stamp ? known.summary : summaryOf(fresh.get(address)!);
+      built.results[address] = { stamp, summary };
+      onProgress(i + 1, addresses.length);
+    }
+    const summaries = Object.values(built.results).map(({ summary }) => summary);
+    const all = listAll(summaries, this.notices());
+    this.#create();
+    const write = (name: string, from: string, make: () => string): void => {
+      built.pages[name] = from;
+      if (before?.pages[name] !== from || !this.#has(name)) this.#write(name, make());
+    };
+    const states = new Map(all.map((each) => [each, stateOf(each, built)]));
+    for (const listed of all) {
+      write(resultPath(listed.address), states.get(listed)!, () => {
+        const { result } = fresh.get(listed.address) ?? this.read(listed.address)!;
+        return resultPage(this.settings, listed, result);
+      });
+    }
+    const questions = questionsOf(all);
+    for (const [question, entries] of questions) {
+      write(
+        questionPath(question),
+        digestOf(entries.map(({ listed }) => states.get(listed))),
+        () => {
+          return questionPage(this.settings, entries, findChanges);
+        },
+      );
+    }
+    const shared = { "site.css": siteStyle(), "site.js": siteScript() };
+    const lists = { ...listPages(this.settings, all, questions), ...shared };
+    for (const [name, text] of Object.entries(lists)) this.#write(name, text);
+    this.#removeOthers(built);
+    this.#write(BUILT, JSON.stringify(built));
+    return all.length;
+  }
+
+  #readSound(address: string): Published {
+    const [file, published] = [this.fileOf(address), this.read(address)!];
+    const problems = [...contradictionsOf(published.result), ...fileProblems(file, published)];
+    if (problems.length > 0) throw unsound(file, problems);
+    return published;
+  }
+
+  /** Removes the pages of results that a branch of Git has taken away. */
+  #removeOthers({ pages }: Built): void {
+    for (const folder of ["r", "q"]) {
+      const names = fs.readdirSync(path.join(this.dir, folder)).map((name) => `${folder}/${name}`);
+      const others = names.filter((name) => name.endsWith(".html") && !(name in pages));
+      for (const name of others) fs.rmSync(path.join(this.dir, name));
+    }
+  }
+
+  #create(): void {
+    for (const folder of ["data", "r", "q"]) makeFolders(path.join(this.dir, folder));
+    if (this.#has(SETTINGS)) return;
+    const ignore = path.join(this.dir, ".gitignore");
+    const theirs = this.#has(".gitignore") ? `${readInput(ignore).trimEnd()}\n` : "";
+    const ours = BUILT_NAMES.map((name) => `/${name}\n`).join("");
+    saveFile(ignore, `${theirs}# \`ringbench publish --to .\` builds these.\n${ours}`);
+    saveFile(path.join(this.dir, SETTINGS), `${JSON.stringify(this.settings, null, 2)}\n`);
+  }
+
+  #readBuilt(): Built | undefined {
+    try {
+      return JSON.parse(fs.readFileSync(path.join(this.dir, BUILT), "utf8"));
+    } catch {
+      return undefined;
+    }
+  }
+
+  #parse<T>(name: string, schema: z.ZodType<T>): T {
+    const file = path.join(this.dir, name);
+    const { data, error } = schema.safeParse(parseJson(readInput(file), file));
+    if (error === undefined) return data;
+    const { path: field, message } = error.issues[0]!;
+    throw new ReportError(
+      "REPORT_SCHEMA",
+      `${file}: ${field.join(".")}: ${message}`,
+      field.join("."),
+    );
+  }
+
+  #dataFiles(): string[] {
+    const names = this.#has("data") ? fs.readdirSync(path.join(this.dir, "data")) : [];
+    return names.filter((name) => name.endsWith(".json")).sort();
+  }
+
+  #has(name: string): boolean {
+    return fs.existsSync(path.join(this.dir, name));
+  }
+
+  #write(name: string, text: string): void {
+    saveDerivedFile(path.join(this.dir, name), text);
+  }
+}
+
+/** All that the pages show of a result: its file, and what others say of it. */
+function stateOf({ address, notice, repeatedBy }: Listed, { results }: Built): string {
+  return `${results[address]!.stamp} ${JSON.stringify([notice, repeatedBy])}`;
+}
+
+function findChanges(values: readonly number[]) {
+  return findChangePoints(values, CHANGE_POINT_DEFAULTS);
+}

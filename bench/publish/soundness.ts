@@ -1,0 +1,206 @@
+// What is wrong with a result that somebody wants to publish, and what it lacks.
+//
+// A result says most things twice: a rate follows from a count and a time, a percentile from a
+// histogram, a verdict from the rows. Whoever changes one of them leaves the other behind.
+
+import type { Choice } from "../../reports/choice.ts";
+import type { JudgedClaim } from "../../reports/claims.ts";
+import { formatDigits } from "../../reports/format.ts";
+import { comparisonSets, conditionsKey, conditionsOf, subjectsOf } from "../../reports/groups.ts";
+import { decodeHistogram, rowClock, rowHistogram } from "../../reports/latencies.ts";
+import type { Publisher } from "../../reports/published.ts";
+import type { Latency, Result, Row } from "../../reports/result.ts";
+import { RANKING_RUNS_MIN } from "../../reports/verdict.ts";
+import { judgeStored } from "../plan/claims.ts";
+
+/** Published figures have five digits. */
+const ROUNDING = 1e-3;
+
+function differs(told: number, expected: number, share = ROUNDING): boolean {
+  return !(Math.abs(told - expected) <= share * Math.abs(expected));
+}
+
+/** Reasons to refuse a result, each a sentence. Throws ReportError for a damaged histogram. */
+export function contradictionsOf(result: Result): string[] {
+  const { rows, choices = {}, startedAt, finishedAt } = result;
+  const ofRows = rows.flatMap((row) => {
+    return rowContradictions(row).map((text) => `${nameOf(row)}: ${text}`);
+  });
+  const isInOrder = Date.parse(startedAt) <= Date.parse(finishedAt);
+  return [
+    ...(isInOrder ? [] : [`it cannot have begun at ${startedAt} and ended at ${finishedAt}`]),
+    ...(rows.length === 0 ? ["it has no rows: nothing was measured"] : []),
+    ...ofRows,
+    ...unequalSettings(result),
+    ...Object.entries(choices).flatMap(([name, choice]) =>
+      choiceContradictions(name, choice, rows),
+    ),
+    ...claimContradictions(result),
+  ];
+}
+
+function nameOf({ engine, benchmark, run }: Row): string {
+  return `${engine}, ${benchmark}, run ${run}`;
+}
+
+function rowContradictions(row: Row): string[] {
+  const { operations, succeeded, errors, elapsedNs, opsPerSec, settled, latencyNs } = row;
+  const found: string[] = [];
+  if (errors > operations) found.push(`it has ${errors} errors in ${operations} operations`);
+  else if (succeeded !== undefined && succeeded !== operations - errors) {
+    found.push(`${succeeded} succeeded, but it has ${operations} operations and ${errors} errors`);
+  }
+  const checkRate = (name: string, told: number, ns: number): void => {
+    // Another program has printed its time with few digits.
+    const share = row.latencyBuckets === undefined && row.costs !== undefined ? ROUNDING : 0.02;
+    const expected = ((succeeded ?? 0) * 1e9) / ns;
+    if (succeeded === undefined || ns <= 0 || !differs(told, expected, share)) return;
+    const done = `${succeeded} operations in ${formatDigits(ns / 1e9)} s`;
+    found.push(`${name} is ${told}, but ${done} are ${Math.round(expected)} a second`);
+  };
+  checkRate("opsPerSec", opsPerSec, elapsedNs);
+  if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, elapsedNs + settled.ms * 1e6);
+  if (latencyNs !== undefined) {
+    const hasHistograms = errors === 0 || row.latencyHistogram !== undefined;
+    const recorded = hasHistograms ? rowHistogram(row, rowClock(row))?.summary() : undefined;
+    found.push(...latencyContradictions("latencyNs", latencyNs, recorded));
+  }
+  for (const each of row.perOperation) {
+    const { operation, count, returns } = each;
+    const returned = Object.values(returns).reduce((sum, one) => sum + one, 0);
+    if (returned > 0 && returned < count) {
+      found.push(`${operation} has ${count} operations, and ${returned} outcomes`);
+    }
+    for (const clock of ["service", "response"] as const) {
+      const [told, encoded] = [each[clock], each[`${clock}Histogram`]];
+      const name = `${operation} ${clock}`;
+      const histogram = encoded && decodeHistogram(encoded, `${nameOf(row)}, ${name}`);
+      if (told)
+        found.push(
+          ...latencyContradictions(name, told, histogram ? histogram.summary() : undefined),
+        );
+    }
+  }
+  return found;
+}
+
+const PERCENTILES = ["p50", "p95", "p99", "p999", "max"] as const;
+
+function latencyContradictions(name: string, told: Latency, recorded?: Latency): string[] {
+  return PERCENTILES.flatMap((figure, i) => {
+    const [value, next] = [told[figure], PERCENTILES[i + 1]];
+    if (recorded !== undefined && differs(value, recorded[figure], 0.01)) {
+      return [`${name} ${figure} is ${value} ns, but ${recorded[figure]} ns in its histogram`];
+    }
+    const isOrdered = value >= 0 && (next === undefined || value <= told[next] * (1 + ROUNDING));
+    return isOrdered
+      ? []
+      : [`${name} ${figure} is ${value} ns, and ${next} ${told[next ?? figure]} ns`];
+  });
+}
+
+/** Rows that are ranked together, or that repeat each other, must have had the same settings. */
+function unequalSettings({ rows, choices = {}, config }: Result): string[] {
+  const together = Map.groupBy(rows, ({ engine, benchmark, target, cluster, factors }) => {
+    const isChosen = Object.hasOwn(choices, benchmark) && target === undefined && !cluster;
+    return JSON.stringify(isChosen ? [benchmark] : [engine, benchmark, target, cluster, factors]);
+  });
+  const unequal = [...together.values()].flatMap(([first, ...others]) => {
+    const isRanked = Object.hasOwn(choices, first!.benchmark);
+    const odd = others.find((row) => {
+      // Without factors, rows of the same number are different runs of a list.
+      const isRepeat =
+        isRanked || (row.run !== first!.run && others.every(({ run }) => run !== first!.run));
+      return isRepeat && conditionsKey(row) !== conditionsKey(first!);
+    });
+    if (odd === undefined) return [];
+    const [ours, theirs] = [conditionsOf(odd), conditionsOf(first!)];
+    const only = (a: string[], b: string[]) => a.filter((text) => !b.includes(text)).join(", ");
+    const [has, other] = [only(ours, theirs) || "other settings", only(theirs, ours) || "not"];
+    return [`unequal settings: ${nameOf(odd)} has ${has}, and ${nameOf(first!)} ${other}`];
+  });
+  const { durability } = config;
+  const odd = rows.find((row) => row.durability !== durability && !row.cluster && !row.target);
+  if (typeof durability !== "string" || odd === undefined) return unequal;
+  return [
+    ...unequal,
+    `${nameOf(odd)} has durability ${odd.durability}, not ${durability} as asked`,
+  ];
+}
+
+function choiceContradictions(name: string, choice: Choice, rows: readonly Row[]): string[] {
+  const rates = new Map<string, number>();
+  const found = choice.rows.flatMap(({ engine, opsPerSec }) => {
+    if (opsPerSec === undefined) return [];
+    const own = rows.filter(
+      (row) => row.benchmark === name && row.engine === engine && !row.cluster,
+    );
+    const logs = own.map((row) => Math.log(row.settled?.opsPerSec ?? row.opsPerSec));
+    const rate = Math.exp(logs.reduce((sum, each) => sum + each, 0) / logs.length);
+    rates.set(engine, rate);
+    if (own.length !== choice.starts) {
+      return [`${engine} has ${own.length} rows of ${choice.starts} starts`];
+    }
+    const what = `${engine} has ${opsPerSec} operations a second`;
+    return differs(opsPerSec, rate) ? [`${what}, but ${Math.round(rate)} by its rows`] : [];
+  });
+  for (const { faster, slower, ratio } of found.length > 0 ? [] : choice.pairs) {
+    const expected = rates.get(faster)! / rates.get(slower)!;
+    if (!differs(ratio, expected)) continue;
+    found.push(`${faster} is ${ratio} times ${slower}, but ${formatDigits(expected)} by the rows`);
+  }
+  return found.map((text) => `the answer for ${name}: ${text}`);
+}
+
+function claimContradictions({ claims = [], rows }: Result): string[] {
+  const again = judgeStored(claims, rows);
+  return claims.flatMap((told, i) => {
+    const wrong = again[i] && claimContradiction(told, again[i]);
+    return wrong === undefined ? [] : [`the claim "${told.claim}" ${wrong}`];
+  });
+}
+
+function claimContradiction(told: JudgedClaim, again: JudgedClaim): string | undefined {
+  if (again.measured === undefined) return undefined;
+  if (told.measured !== undefined && differs(told.measured, again.measured, 0.01)) {
+    return `has measured ${told.measured}, but its rows give ${formatDigits(again.measured)}`;
+  }
+  if (told.verdict === "undecided" || told.verdict === again.verdict) return undefined;
+  return `${told.verdict}, but by its rows the verdict is: ${again.verdict}`;
+}
+
+/** What would make a result worth more, each a sentence with its cure. None of it is refused. */
+export function gapsOf(result: Result, publisher: Publisher | undefined): string[] {
+  const { experiment, partial, environment } = result;
+  const sets = comparisonSets([result], subjectsOf([result], [""]));
+  const few = sets.filter(({ groups }) =>
+    groups.some(({ rows }) => rows.length < RANKING_RUNS_MIN),
+  );
+  const alone = sets.filter(({ groups }) => groups.length === 1);
+  const titlesOf = (some: typeof sets) => {
+    return some.length === sets.length ? "" : ` in ${some.map(({ title }) => title).join("; ")}`;
+  };
+  const gaps: readonly (readonly [boolean, string])[] = [
+    [publisher !== undefined && !publisher.by, "who measured it: publish it with --by NAME"],
+    [experiment === undefined, "its experiment, so nobody can repeat it: measure it again"],
+    [partial, "the end of its runs, which were interrupted: let them finish"],
+    [few.length > 0, `${RANKING_RUNS_MIN} runs of each store${titlesOf(few)}: give --repeat`],
+    [alone.length > 0, `a second store at equal settings${titlesOf(alone)}: add one`],
+    [environment.gitDirty === true, "the code that ran, which no commit has: commit it first"],
+  ];
+  const doubts = environment.warnings.filter((text) => !text.includes("checkout"));
+  return [
+    ...gaps.flatMap(([isLacking, text]) => (isLacking ? [text] : [])),
+    ...doubts.map((text) => `a machine that is fit (${text}): see ringbench doctor`),
+  ];
+}
+
+/** Why CI must not repeat it; undefined if it may. `run` refuses what a result conceals. */
+export function whyNotRepeated({ experiment, modules = [], rows }: Result): string | undefined {
+  if (experiment === undefined) return "it has no experiment";
+  if (modules.length > 0) return `it runs code: ${modules.map(({ path }) => path).join(", ")}`;
+  const hasCommands = rows.some(({ faults = [] }) => faults.some(({ kind }) => kind === "command"));
+  if (hasCommands || JSON.stringify(experiment).includes('"rival":')) return "it runs programs";
+  const isElsewhere = rows.some(({ target }) => target === "store" || target === "remote");
+  return isElsewhere ? "it needs a database" : undefined;
+}

@@ -1,0 +1,63 @@
+// The one script of a site: filters for the rows of its lists. The address holds what is chosen.
+// Without it the lists are whole.
+
+/** A cell stands for its first text, or for each name in bold; small print does not count. */
+function valuesOf(cell: HTMLTableCellElement): string[] {
+  const names = [...cell.querySelectorAll("b")];
+  const parts = names.length > 0 ? names : [cell.firstChild];
+  return parts.flatMap((part) => part?.textContent?.trim() || []);
+}
+
+function selectOf(title: string, values: readonly string[]): HTMLSelectElement {
+  const select = document.createElement("select");
+  select.name = title.toLowerCase();
+  const sorted = [...new Set(values)].sort(new Intl.Collator("en", { numeric: true }).compare);
+  select.append(new Option("all", ""), ...sorted.map((value) => new Option(value, value)));
+  return select;
+}
+
+function addFilters(table: HTMLTableElement): void {
+  const rows = [...table.tBodies[0]!.rows];
+  const form = document.createElement("form");
+  form.className = "filters";
+  const filters = [...table.querySelectorAll<HTMLTableCellElement>("th.filter")].map((head) => {
+    const values = rows.map((row) => valuesOf(row.cells[head.cellIndex]!));
+    const select = selectOf(head.textContent!, values.flat());
+    const label = document.createElement("label");
+    label.append(head.textContent!, select);
+    form.append(label);
+    return { select, values };
+  });
+  const count = form.appendChild(document.createElement("output"));
+  const show = (): void => {
+    const chosen = new URLSearchParams(location.hash.slice(1));
+    for (const { select } of filters) {
+      const value = chosen.get(select.name) ?? "";
+      // A link may name what this page does not have, and then shows nothing.
+      if (![...select.options].some((each) => each.value === value)) select.add(new Option(value));
+      select.value = value;
+    }
+    for (const [i, row] of rows.entries()) {
+      row.hidden = filters.some(({ select, values }) => {
+        return select.value !== "" && !values[i]!.includes(select.value);
+      });
+    }
+    count.value = `${rows.filter((row) => !row.hidden).length} of ${rows.length}`;
+    for (const link of document.querySelectorAll<HTMLAnchorElement>("a.more")) {
+      link.hash = location.hash;
+    }
+  };
+  form.addEventListener("change", () => {
+    const chosen = filters.flatMap(({ select }) =>
+      select.value ? [[select.name, select.value]] : [],
+    );
+    location.hash = new URLSearchParams(chosen).toString();
+  });
+  addEventListener("hashchange", show);
+  table.before(form);
+  show();
+}
+
+for (const table of document.querySelectorAll<HTMLTableElement>("table.list")) addFilters(table);
+
+export {};

@@ -1,0 +1,117 @@
+// How the results of a site relate: which are withdrawn, which repeat others, and which versions of
+// stores are old.
+
+import { z } from "zod";
+import type { Standing, StoreStanding, Summary } from "./summary.ts";
+
+/** Takes a result out of the tables. It is a file of its own, since a result never changes. */
+export const noticeSchema = z.object({
+  /** ISO 8601, UTC. */
+  at: z.string(),
+  by: z.string().optional(),
+  reason: z.string(),
+  /** The address of the result that takes its place; absent if it is withdrawn. */
+  correctedBy: z.string().optional(),
+});
+
+export type Notice = z.infer<typeof noticeSchema>;
+
+export const settingsSchema = z.object({ title: z.string(), licence: z.string() });
+
+export type SiteSettings = z.infer<typeof settingsSchema>;
+
+export interface Listed extends Summary {
+  readonly notice: Notice | undefined;
+  /** Results that have run this one again, and still stand. */
+  readonly repeatedBy: readonly Pick<Summary, "address" | "by" | "machine" | "repeats">[];
+}
+
+/** The standing of one result in one question. */
+export interface Entry {
+  readonly listed: Listed;
+  readonly standing: Standing;
+}
+
+/** The newest first. */
+export function listAll(
+  summaries: readonly Summary[],
+  notices: ReadonlyMap<string, Notice>,
+): Listed[] {
+  const sorted = summaries.toSorted((a, b) => {
+    return a.startedAt + a.address < b.startedAt + b.address ? 1 : -1;
+  });
+  const standing = sorted.filter(({ address }) => !notices.has(address));
+  const repeats = Map.groupBy(standing, (summary) => summary.repeats?.address);
+  return sorted.map((summary) => ({
+    ...{ ...summary, notice: notices.get(summary.address) },
+    repeatedBy: (repeats.get(summary.address) ?? []).map(({ address, by, machine, repeats }) => {
+      return { address, by, machine, repeats: repeats! };
+    }),
+  }));
+}
+
+/** The entries by question, the newest first, also those with a notice. */
+export function questionsOf(all: readonly Listed[]): Map<string, Entry[]> {
+  const entries = all.flatMap((listed) =>
+    listed.standings.map((standing) => ({ listed, standing })),
+  );
+  return Map.groupBy(entries, ({ standing }) => standing.question);
+}
+
+export function stands({ listed }: Entry): boolean {
+  return listed.notice === undefined;
+}
+
+/** How many others have repeated it and agree. Each name counts once, and nobody without one. */
+export function agreeing({ by, repeatedBy }: Listed): number {
+  const agreed = repeatedBy.filter(({ repeats }) => repeats?.verdict === "holds");
+  const names = new Set(agreed.flatMap((each) => each.by?.trim().toLowerCase() ?? []));
+  names.delete(by?.trim().toLowerCase() ?? "");
+  return names.size;
+}
+
+export function statusOf({ notice }: Listed): "current" | "corrected" | "withdrawn" {
+  if (notice === undefined) return "current";
+  return notice.correctedBy === undefined ? "withdrawn" : "corrected";
+}
+
+/** Tells whether these entries, the newest first, have a newer version of a store. */
+export function oldVersions(entries: readonly Entry[]): (store: StoreStanding) => boolean {
+  const newest = new Map<string, string>();
+  const seen = new Set<string>();
+  for (const { standing } of entries.filter(stands).reverse()) {
+    for (const { store, version } of standing.stores) {
+      // Commits have no order of their own: the one that was first measured later is the newer.
+      if (seen.has(`${store} ${version}`)) continue;
+      seen.add(`${store} ${version}`);
+      const known = newest.get(store);
+      if (known === undefined || compareReleases(version, known) >= 0) newest.set(store, version);
+    }
+  }
+  return ({ store, version }) => (newest.get(store) ?? version) !== version;
+}
+
+const NUMERIC = new Intl.Collator("en", { numeric: true });
+
+function compareReleases(left: string, right: string): number {
+  return NUMERIC.compare(left.split("+")[0]!, right.split("+")[0]!);
+}
+
+/**
+ * The entries of one question that the first page shows: the newest, and each older one that has
+ * ranked stores which no newer one has ranked together. So a later result of two slow stores does
+ * not hide who led.
+ */
+export function answersOf(entries: readonly Entry[]): Entry[] {
+  const standing = entries.filter(stands);
+  const ranked = standing.filter((entry) => entry.standing.leaders.length > 0);
+  const shown: Entry[] = [];
+  for (const entry of ranked) {
+    const isCovered = shown.some((newer) => {
+      const names = newer.standing.stores.map(({ name }) => name);
+      return entry.standing.stores.every(({ name }) => names.includes(name));
+    });
+    if (!isCovered) shown.push(entry);
+  }
+  return shown.length > 0 ? shown : standing.slice(0, 1);
+}

@@ -1,0 +1,117 @@
+// What all pages of a site share: their frame, one style sheet and one script.
+//
+// Pages link to each other by relative paths, so a site works under any address, and from a folder.
+
+import { clientScript } from "../page/client-script.ts";
+import { html, type Markup } from "../page/markup.ts";
+import { styleSheet } from "../page/style.ts";
+import { agreeing, type Listed, type SiteSettings } from "./catalogue.ts";
+
+export const dataPath = (address: string) => `data/${address}.json`;
+export const resultPath = (address: string) => `r/${address}.html`;
+export const questionPath = (question: string) => `q/${question}.html`;
+
+/** Nothing in a page can run as code. Browsers differ on whether 'self' is the folder of a file. */
+const POLICY = [
+  ...["default-src 'none'", "script-src 'self' file:"],
+  ...["style-src 'self' file: 'unsafe-inline'", "img-src data:"],
+].join("; ");
+
+interface Page {
+  readonly title: string;
+  /** The way to the top folder: "" or "../". */
+  readonly up: string;
+  readonly body: Markup;
+}
+
+export function sitePage(site: SiteSettings, { title, up, body }: Page): string {
+  return html`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="${POLICY}">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<link rel="icon" href="data:,">
+<title>${title}</title>
+<link rel="stylesheet" href="${up}site.css">
+<script src="${up}site.js" defer></script>
+</head>
+<body><main>
+<nav><a href="${up}index.html">${site.title}</a> <a href="${up}results.html">All results</a>
+<a href="${up}rules.html">Rules</a> <a href="${up}all.csv">CSV</a></nav>
+<h1>${title}</h1>
+${body}
+<p class="meta foot">Measured with ringbench. The data are under ${site.licence}.</p>
+</main></body>
+</html>
+`.text;
+}
+
+export function mark(text: string): Markup {
+  return html` <span class="mark">${text}</span>`;
+}
+
+/** When and by whom, with what speaks for and against believing it. */
+export function byline(listed: Listed, up: string): Markup {
+  const { address, startedAt, by = "anonymous" } = listed;
+  return html`<a href="${up}${resultPath(address)}">${startedAt.slice(0, 10)}</a>
+by ${by}${trustMarks(listed)}`;
+}
+
+export function trustMarks(listed: Listed): Markup[] {
+  const { makerOf, repeatedBy } = listed;
+  const others = agreeing(listed);
+  const { length: failed } = repeatedBy.filter(({ repeats }) => repeats?.verdict === "fails");
+  return [
+    ...(makerOf.length === 0 ? [] : [`makers of ${makerOf.join(", ")}`]),
+    ...(others === 0 ? [] : [`repeated by ${others} ${others === 1 ? "other" : "others"}`]),
+    ...(failed === 0 ? [] : [failed === 1 ? "1 repeat disagrees" : `${failed} repeats disagree`]),
+  ].map(mark);
+}
+
+export function siteScript(): string {
+  return clientScript([new URL("../page/client/site.ts", import.meta.url)]);
+}
+
+export function siteStyle(): string {
+  return `${styleSheet()}
+main { max-width: 1200px; overflow-wrap: anywhere; }
+nav { display: flex; flex-wrap: wrap; gap: 4px 18px; margin-bottom: 20px; font-size: 14px; }
+nav a:first-child { font-weight: 600; margin-right: auto; }
+section > h2 { font-size: 17px; }
+table { font-size: 13.5px; width: 100%; }
+.mark { margin: 0; white-space: normal; }
+.foot { margin-top: 24px; }
+.old, .old b { color: var(--muted); font-weight: 400; }
+.list td { text-align: left; white-space: normal; overflow-wrap: break-word; padding: 8px; }
+.list small { display: block; }
+.list td > a:first-child[href*="r/"] { white-space: nowrap; }
+.list td > a.title[href] { white-space: normal; }
+.filters { display: flex; flex-wrap: wrap; gap: 8px 14px; align-items: end; font-size: 13px; }
+.filters label { display: grid; color: var(--muted); max-width: 100%; }
+.filters select { font: inherit; padding: 4px; max-width: 170px; }
+.filters output { color: var(--muted); padding: 4px 0; }
+.standing th { overflow-wrap: normal; }
+.standing th > small { padding: 0; }
+.standing .bars { width: 36%; vertical-align: middle; }
+.bars span { display: block; height: 10px; border-radius: 2px; background: var(--accent); }
+.old .bars span { background: var(--muted); opacity: 0.5; }
+.lines { width: 100%; height: 250px; margin-top: 10px; font-size: 12px; overflow: visible; }
+.lines text { fill: var(--muted); }
+.lines line { stroke: var(--line); }
+.lines path { fill: none; stroke: currentColor; stroke-width: 2; stroke-linecap: round; }
+.lines path.points { stroke-width: 7; }
+.lines path.change { stroke-width: 1.5; stroke-dasharray: 4 4; }
+.lines svg { overflow: visible; }
+.lines path { vector-effect: non-scaling-stroke; }
+.keys { display: flex; flex-wrap: wrap; gap: 2px 16px; font-size: 13px; max-width: none; }
+@media (max-width: 700px) {
+  .list, .list tbody { display: block; }
+  .list thead, .standing .bars { display: none; }
+  .list tr:not([hidden]) { display: block; padding: 10px 0; }
+  .list td { display: block; overflow-wrap: anywhere; position: relative; padding: 2px 0 2px 92px; }
+  .list td::before { position: absolute; left: 0; color: var(--muted); content: var(--label); }
+  .standing th, .standing td { padding: 5px 4px; }
+}
+`;
+}

@@ -1,0 +1,89 @@
+// The figures of one question over the versions of its stores, with the points where they changed.
+// The chart is plain SVG, so that it needs no script.
+
+import { formatNanoseconds, formatRate } from "../format.ts";
+import { html, type Markup } from "../page/markup.ts";
+import { assignSlots, PALETTE } from "../palette.ts";
+import type { Entry } from "./catalogue.ts";
+
+/** Returns where the level of a series changes: `index` is that of the first value after it. */
+export type FindChanges = (values: readonly number[]) => readonly {
+  readonly index: number;
+  readonly meanBefore: number;
+  readonly meanAfter: number;
+}[];
+
+interface Point {
+  /** The number of its result, from the oldest. */
+  readonly at: number;
+  readonly value: number;
+  readonly version: string;
+  readonly day: string;
+}
+
+/** Nothing unless a store has been measured twice. @param entries the oldest first */
+export function linesSection(entries: readonly Entry[], find: FindChanges): Markup | undefined {
+  const all = entries.flatMap(({ listed, standing }, at) => {
+    return standing.stores.map(({ name, median: value, version }) => {
+      return { name, at, value, version, day: listed.startedAt.slice(0, 10) };
+    });
+  });
+  const series = [...Map.groupBy(all, ({ name }) => name)]
+    .filter(([, points]) => points.length > 1)
+    .slice(0, PALETTE.length);
+  if (series.length === 0) return undefined;
+  const { isLatency } = entries[0]!.standing;
+  const format = isLatency ? formatNanoseconds : formatRate;
+  const top = roundedUp(
+    Math.max(...series.flatMap(([, points]) => points.map(({ value }) => value))),
+  );
+  const slots = assignSlots(series.map(([name]) => name));
+  const drawn = series.map(([name, points], i) => {
+    const changes = find(points.map(({ value }) => value));
+    const told = changes.map(({ index, meanBefore, meanAfter }) => {
+      const [before, after] = [points[index - 1]!, points[index]!];
+      const percent = (100 * (meanAfter / meanBefore - 1)).toFixed(0);
+      const sign = meanAfter > meanBefore ? "+" : "";
+      return html`<li>${name}: ${sign}${percent} %,
+from ${format(meanBefore)} to ${format(meanAfter)},
+between ${before.version} (${before.day}) and ${after.version} (${after.day})</li>`;
+    });
+    const places = changes.map(({ index }) => (points[index - 1]!.at + points[index]!.at) / 2);
+    const versions = [...new Set([points[0]!.version, points.at(-1)!.version])].join(" to ");
+    const key = html`<span><span class="swatch c${slots[i]}"></span>${name}
+<small>${versions}</small></span>`;
+    return { told, key, paths: pathsOf(points, places, top, slots[i]!) };
+  });
+  const grid = [0, 0.5, 1].map((part) => {
+    const y = 222 - 204 * part;
+    return html`<line x1="0" x2="100%" y1="${y}" y2="${y}"/>
+<text y="${y - 5}">${part === 0 ? "0" : format(part * top)}</text>`;
+  });
+  const days = [entries[0]!, entries.at(-1)!].map(({ listed }) => listed.startedAt.slice(0, 10));
+  const told = drawn.flatMap((each) => each.told);
+  const what = isLatency ? "Response p99" : "Operations per second";
+  return html`<section id="versions"><h2>${what}, result by result</h2>
+<p class="keys">${drawn.map(({ key }) => key)}</p>
+<svg class="lines" role="img" aria-label="${what} in ${entries.length} results">${grid}
+<svg x="14%" y="18" width="84%" height="204" viewBox="0 0 ${entries.length - 1} 1000"
+preserveAspectRatio="none">${drawn.map(({ paths }) => paths)}</svg>
+<text x="14%" y="244">${days[0]}</text>
+<text x="98%" y="244" text-anchor="end">${days[1]}</text></svg>
+${told.length > 0 ? html`<ul>${told}</ul>` : html`<p class="legend-text">${NO_CHANGE}</p>`}
+</section>`;
+}
+
+const NO_CHANGE = "No change point is found. One takes at least three results on each side.";
+
+function roundedUp(value: number): number {
+  const unit = 10 ** Math.floor(Math.log10(value || 1)) / 2;
+  return unit * Math.ceil((value || 1) / unit);
+}
+
+function pathsOf(points: readonly Point[], changes: readonly number[], top: number, slot: number) {
+  const places = points.map(({ at, value }) => `${at} ${Math.round(1000 * (1 - value / top))}`);
+  const { light, dark } = PALETTE[slot]!;
+  return html`<g style="color:light-dark(${light},${dark})"><path d="M${places.join("L")}"/>
+<path class="points" d="${places.map((place) => `M${place}h0`)}"/>
+${changes.map((at) => html`<path class="change" d="M${at} 0V1000"/>`)}</g>`;
+}

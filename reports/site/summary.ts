@@ -1,0 +1,210 @@
+// What a site shows of a result: for each question that it answers, the standing of its stores.
+//
+// Stores stand side by side only if one result has measured them, at equal settings. Results of the
+// same question, which is the same work on the same kind of machine, stand below each other.
+
+import { stringify } from "csv-stringify/sync";
+import type { Choice } from "../choice.ts";
+import { labelOf, rangeOf, rivalsOf } from "../choice-sentences.ts";
+import { countedRepeat, type JudgedClaim } from "../claims.ts";
+import { formatBytes, formatDigits } from "../format.ts";
+import {
+  type ComparisonSet,
+  comparisonSets,
+  conditionsKey,
+  type Group,
+  machineKey,
+  measuresHarness,
+  type Spread,
+  spread,
+  subjectsOf,
+} from "../groups.ts";
+import { addressOf, digestOf, type Published } from "../published.ts";
+import type { Environment, Result } from "../result.ts";
+import { rankingFigure, setVerdict } from "../verdict.ts";
+
+export interface StoreStanding extends Spread {
+  /** With its settings, and its durability where that is not the one that was asked for. */
+  readonly name: string;
+  /** Without them. */
+  readonly store: string;
+  readonly version: string;
+  readonly p99Ns: number | undefined;
+}
+
+export interface Standing {
+  /** The same for results that have done the same work on the same kind of machine. */
+  readonly question: string;
+  readonly traffic: string;
+  readonly size: string;
+  readonly durability: string;
+  readonly conditions: string;
+  /** Whether the figures are the p99 of response times, and not rates. */
+  readonly isLatency: boolean;
+  /** The best first. */
+  readonly stores: readonly StoreStanding[];
+  /** Those that may be first; none if the stores are not ranked. */
+  readonly leaders: readonly string[];
+  /** How sure that is, in a few words. */
+  readonly sure: string;
+  /** The verdict in sentences. */
+  readonly text: string;
+}
+
+export interface Summary {
+  readonly address: string;
+  readonly title: string;
+  readonly startedAt: string;
+  readonly by: string | undefined;
+  readonly makerOf: readonly string[];
+  readonly machine: string;
+  readonly standings: readonly Standing[];
+  /** The result that this one has run again. */
+  readonly repeats?: { readonly address: string; readonly verdict: JudgedClaim["verdict"] };
+  /** Its lines of the table of all runs, without their first columns. */
+  readonly csv: readonly string[];
+}
+
+export function summaryOf({ result, publisher }: Published): Summary {
+  const { title, startedAt, environment, repeats, claims = [] } = result;
+  const sets = comparisonSets([result], subjectsOf([result], [""]));
+  const standings = sets.map((set) => standingOf(result, set));
+  const machine = machineText(environment);
+  const about = [startedAt, publisher.by, machine];
+  return {
+    ...{ address: addressOf(result), title, startedAt, machine },
+    ...{ by: publisher.by, makerOf: publisher.makerOf },
+    standings: standings.filter(({ stores }) => stores.length > 0),
+    ...(repeats !== undefined && { repeats: { address: repeats, verdict: countedRepeat(claims) } }),
+    csv: sets.flatMap((set, i) => csvLines(set, standings[i]!, about, environment)),
+  };
+}
+
+function machineText({ cpuModel, cores, memoryBytes, platform, fileSystem }: Environment): string {
+  const memory = `${Math.round(memoryBytes / 2 ** 30)} GiB`;
+  const parts = [`${cores} x ${cpuModel.replaceAll(/\((?:R|TM)\)/g, "")}`, memory, platform];
+  return [...parts, ...(fileSystem === undefined ? [] : [fileSystem])].join(", ");
+}
+
+/** Settings of a command that say which stores ran, and how often: not what they had to do. */
+const NOT_THE_WORK = new Set([
+  ...["engine", "engines", "engineSettings", "benchmarks", "repeat", "seed", "seconds"],
+  "compression",
+]);
+
+function standingOf(result: Result, set: ComparisonSet): Standing {
+  const { config, environment, choices = {} } = result;
+  const row = set.groups[0]!.rows[0]!;
+  const work = Object.entries(config).filter(([name]) => !NOT_THE_WORK.has(name));
+  const key = [machineKey(environment), conditionsKey(row), Object.fromEntries(work)];
+  const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
+  const choice = Object.hasOwn(choices, set.benchmark) ? choices[set.benchmark] : undefined;
+  // A choice ranks databases beside engines, which a set does not.
+  const isChosen = choice?.rows.every(({ engine, failure }) => {
+    return failure !== undefined || groups.some(({ subject }) => subject.engine === engine);
+  });
+  const stores = groups.flatMap((group) => storeOf(set, group, environment));
+  const traffic = typeof config.traffic === "string" ? config.traffic : undefined;
+  return {
+    question: digestOf(key).slice(0, 12),
+    traffic:
+      set.benchmark === "mix"
+        ? (traffic ?? "mix")
+        : [traffic ?? [], set.benchmark].flat().join(": "),
+    size: formatBytes(row.records * row.valueBytes),
+    durability: row.durability,
+    conditions: set.conditions.replace(/^durability \w+ · /, ""),
+    isLatency: set.open,
+    stores: stores.sort((a, b) => (set.open ? a.median - b.median : b.median - a.median)),
+    ...(isChosen ? leadOfChoice(result, set, choice!) : leadOfSet(set)),
+  };
+}
+
+function storeOf(set: ComparisonSet, group: Group, environment: Environment): StoreStanding[] {
+  const figure = rankingFigure(set, group);
+  if (figure === undefined) return [];
+  const store = group.subject.engine.split(/[ #]/)[0]!;
+  const p99Ns = spread(group.rows.map(({ latencyNs }) => latencyNs?.p99))?.median;
+  return [{ name: nameOf(group), store, version: versionOf(group, environment), ...figure, p99Ns }];
+}
+
+function nameOf({ subject, rows }: Group): string {
+  const { durability } = rows.at(-1)!.stats;
+  return typeof durability === "string" ? `${subject.name} (${durability})` : subject.name;
+}
+
+/** Our own engines have the version of the package, which stays the same over many commits. */
+function versionOf({ engineVersion }: Group, { ringbench, gitCommit }: Environment): string {
+  const isOurs = engineVersion === ringbench && gitCommit !== undefined;
+  return isOurs ? `${engineVersion}+${gitCommit.slice(0, 7)}` : engineVersion;
+}
+
+type Lead = Pick<Standing, "leaders" | "sure" | "text">;
+
+function leadOfChoice({ answer: told }: Result, set: ComparisonSet, choice: Choice): Lead {
+  const { answer, rows, pairs } = choice;
+  const [best] = answer.engines;
+  if (told !== undefined && set.benchmark.endsWith("profiles")) {
+    return { leaders: [], sure: "not ranked", text: "Of profiles, only a proof names the best." };
+  }
+  if (best === undefined || rows.length === 1) {
+    return { leaders: [], sure: "not ranked", text: answer.text };
+  }
+  const rivals = rivalsOf(choice, best);
+  const leaders = [...answer.engines, ...rivals].map((name) => labelOf(name, rows));
+  const { text } = told ?? answer;
+  if (rivals.length > 0) return { leaders, sure: "too close to tell", text };
+  if (leaders.length > 1) return { leaders, sure: "equally fast", text };
+  const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);
+  const isFair = next !== undefined && labelOf(next.slower, rows) === next.slower;
+  if (!isFair || leaders[0] !== best) return { leaders, sure: "sure", text };
+  const sure = `sure: ${formatDigits(next.ratio)} x ${next.slower} (${rangeOf(next)})`;
+  return { leaders, sure, text };
+}
+
+function leadOfSet(set: ComparisonSet): Lead {
+  const { places, text } = setVerdict(set);
+  const [first = [], [second] = []] = places;
+  const leaders = first.map(({ group }) => nameOf(group));
+  if (leaders.length === 0) return { leaders, sure: "not ranked", text };
+  if (leaders.length > 1) return { leaders, sure: "too close to tell", text };
+  const ratio = first[0]!.figure.median / second!.figure.median;
+  const lead = `${formatDigits(set.open ? 1 / ratio : ratio)} x ${nameOf(second!.group)}`;
+  return { leaders, sure: `all ${first[0]!.figure.count} runs ahead: ${lead}`, text };
+}
+
+export const CSV_HEAD = [
+  ...["address", "status", "startedAt", "by", "machine", "question", "traffic", "durability"],
+  ...["conditions", "store", "version", "run", "records", "valueBytes", "clients", "operations"],
+  ...["errors", "opsPerSec", "settledOpsPerSec", "p50Ns", "p99Ns", "p999Ns", "maxNs", "cpuNs"],
+  ...["peakMemoryBytes", "diskBytes"],
+].join(",");
+
+function csvLines(
+  { groups }: ComparisonSet,
+  { question, traffic, durability, conditions }: Standing,
+  about: readonly (string | undefined)[],
+  environment: Environment,
+): string[] {
+  return groups.flatMap((group) => {
+    const store = [nameOf(group), versionOf(group, environment)];
+    return group.rows.map((row) => {
+      const { p50, p99, p999, max } = row.latencyNs ?? {};
+      const cells = [
+        ...[
+          ...about,
+          question,
+          traffic,
+          durability,
+          conditions.replaceAll("\u202f", " "),
+          ...store,
+        ],
+        ...[row.run, row.records, row.valueBytes, row.concurrency, row.operations, row.errors],
+        ...[row.opsPerSec, row.settled?.opsPerSec, p50, p99, p999, max],
+        ...[row.costs?.cpuNs, row.costs?.peakAnonymousBytes, row.stats.diskBytes],
+      ];
+      // A spreadsheet would run a stranger's title that begins like a formula.
+      return stringify([cells], { escape_formulas: true });
+    });
+  });
+}

@@ -1,0 +1,111 @@
+import fs from "node:fs";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { check } from "../../../bench/publish/check.ts";
+import { parsePublished } from "../../../reports/published.ts";
+import type { Result, Row } from "../../../reports/result.ts";
+import { repeatFirstStarts } from "../../support/repeated-starts.ts";
+import { newDir } from "../cli/new-dir.ts";
+import { cli } from "../cli/run-cli.ts";
+import { resultOf, TestSite } from "./results.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const SOUND = resultOf({ day: 1 });
+
+function withRow(change: (row: Row) => Partial<Row>): Result {
+  return {
+    ...SOUND,
+    rows: SOUND.rows.map((row, i) => (i === 1 ? { ...row, ...change(row) } : row)),
+  };
+}
+
+const CLAIM = { claim: "lmdb opsPerSec > lsm", verdict: "holds", unit: "times" } as const;
+const CHOICE = {
+  answer: { engines: [], text: "" },
+  pairs: [],
+  equal: [],
+  undecided: [],
+  starts: 3,
+};
+
+test.each<[string, unknown]>([
+  ["lsm, workloada, run 2: opsPerSec is 250000, but", withRow(() => ({ opsPerSec: 250_000 }))],
+  ["settled.opsPerSec is", withRow(({ opsPerSec }) => ({ settled: { ms: 500, opsPerSec } }))],
+  ["succeeded, but", withRow(() => ({ errors: 1 }))],
+  ["ns in its histogram", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, p50: 9 } }))],
+  ["unequal settings: lsm, workloada, run 2 has cache 1", withRow(() => ({ cacheBytes: 2 ** 30 }))],
+  ["durability memory, not os", withRow(() => ({ durability: "memory" }))],
+  ["by its rows the verdict is: fails", { ...SOUND, claims: [CLAIM] }],
+  ["but its rows give 0.5", { ...SOUND, claims: [{ ...CLAIM, measured: 2 }] }],
+  [
+    "the answer for workloada: lmdb has 300000",
+    { ...SOUND, choices: { workloada: { ...CHOICE, rows: [{ engine: "lmdb", opsPerSec: 3e5 }] } } },
+  ],
+  ["it has schemaVersion 7", { ...SOUND, schemaVersion: 7 }],
+  ["rows[1].run", withRow(() => ({ run: 0 }))],
+  ["it has no rows", { ...SOUND, rows: [] }],
+])("refused by name: %s", async (cause, document) => {
+  const site = new TestSite(newDir());
+  const file = site.save(document);
+  const { exit, out } = await cli("publish", "--check", file);
+  expect({ exit, out }).toEqual({ exit: 1, out: expect.stringContaining(cause) });
+  const published = await site.run(file);
+  expect([published.exit > 0, published.err]).toEqual([true, expect.stringContaining(file)]);
+  expect(fs.existsSync(site.dir)).toBe(false);
+});
+
+test("whichever number of a contribution is changed, it is not sound", async () => {
+  const site = new TestSite(newDir());
+  const name = `data/${await site.add({ day: 1 }, "--by", "Ada")}.json`;
+  const [file, text] = [path.join(site.dir, name), site.read(name)];
+  expect(await site.run("--check")).toMatchObject({
+    exit: 0,
+    out: `${file}: sound; CI may repeat it\n`,
+  });
+  // Line ends and indentation are no change.
+  fs.writeFileSync(file, JSON.stringify(JSON.parse(text), null, 2).replaceAll("\n", "\r\n"));
+  expect(check(file, undefined).isSound).toBe(true);
+  const numbers = [...text.matchAll(/\d+/g)];
+  expect(numbers.length).toBeGreaterThan(100);
+  const unnoticed = numbers.filter(({ 0: digits, index }) => {
+    const changed = String(Number(digits) + 1);
+    fs.writeFileSync(file, text.slice(0, index) + changed + text.slice(index + digits.length));
+    return check(file, undefined).isSound;
+  });
+  expect(unnoticed).toEqual([]);
+  expect(await site.run()).toMatchObject({ exit: 1, err: expect.stringContaining(file) });
+});
+
+test("what a sound result lacks is said; code is not kept, and not repeated", async () => {
+  const site = new TestSite(newDir());
+  const modules = [{ path: "./mine.ts", sha256: "00", code: "the code itself" }];
+  const address = await site.add({ day: 1, over: { modules, rows: SOUND.rows.slice(0, 2) } });
+  expect(site.read(`data/${address}.json`)).not.toMatch(/the code itself|Histogram|intervals/);
+  const { exit, out } = await site.run("--check", "--json");
+  expect([exit, JSON.parse(out).results]).toMatchObject([
+    0,
+    [
+      {
+        ...{ isSound: true, isRepeatable: false, whyNotRepeatable: "it runs code: ./mine.ts" },
+        missing: ["--by", "3 runs", "a second store"].map((text) => expect.stringContaining(text)),
+      },
+    ],
+  ]);
+});
+
+test("a real result is sound, and its file on the site runs again as a repeat of it", async () => {
+  const dir = newDir();
+  const site = new TestSite(dir);
+  const [first, second] = [path.join(dir, "first"), path.join(dir, "second")];
+  repeatFirstStarts();
+  const words = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "lmdb"];
+  await cli("choose", ...words, "--dir", path.join(dir, "data"), "--out", first);
+  const [{ address }] = JSON.parse((await site.run(first, "--json")).out).results;
+  await cli("run", path.join(site.dir, "data", `${address}.json`), "--out", second);
+  const [again] = JSON.parse((await site.run(second, "--json")).out).results;
+  const { result } = parsePublished(site.read(`data/${again.address}.json`), "again");
+  expect(result.repeats).toBe(address);
+  expect(site.text(`r/${address}.html`)).toContain(`The repeat ${again.address} by anonymous`);
+  expect(site.text("index.html")).toContain("100 % reads");
+});

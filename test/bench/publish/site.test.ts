@@ -1,0 +1,198 @@
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { parse } from "csv-parse/sync";
+import { expect, test } from "vitest";
+import { addressOf, publishedText } from "../../../reports/published.ts";
+import { newDir } from "../cli/new-dir.ts";
+import { resultOf, TestSite } from "./results.ts";
+
+const newSite = () => new TestSite(newDir());
+
+function questionPages(site: TestSite): string[] {
+  return Object.keys(site.files()).filter((name) => name.startsWith("q/"));
+}
+
+test("one more result changes its own pages and the lists, and no address", async () => {
+  const site = newSite();
+  await site.add({ day: 1 });
+  const [question] = questionPages(site);
+  await site.add({ day: 2, cpuModel: "Fast CPU" });
+  await site.add({ day: 3, benchmark: "workloadb" });
+  const before = site.files();
+  const address = await site.add({ day: 4, version: "2.0.0" });
+  const after = site.files();
+  expect(Object.keys(after).filter((name) => after[name] !== before[name])).toEqual([
+    ...["all.csv", "answers.html", `data/${address}.json`, "index.html"],
+    ...[question, `r/${address}.html`, "results.html"],
+  ]);
+  expect(Object.keys(after)).toEqual(expect.arrayContaining(Object.keys(before)));
+  // No release may give a result another address.
+  expect(address).toBe("2026-01-04-6c4fc32493");
+  await site.run();
+  expect(site.files()).toEqual(after);
+});
+
+test("Git keeps the results and the settings only, from which all is built again", async () => {
+  const site = newSite();
+  const address = await site.add({ day: 1 });
+  const before = site.files();
+  const git = (...words: string[]) =>
+    execFileSync("git", words, { cwd: site.dir, encoding: "utf8" });
+  git("init", "-q");
+  git("add", ".");
+  expect(git("ls-files")).toBe(`.gitignore\ndata/${address}.json\nsite.json\n`);
+  git("clean", "-xdfq");
+  fs.rmSync(path.join(site.dir, ".git"), { recursive: true });
+  await site.run();
+  expect(site.files()).toEqual(before);
+});
+
+test("each machine has its own leader, with how sure it is, and who measured", async () => {
+  const site = newSite();
+  await site.add({ day: 1 }, "--by", "Ada", "--maker-of", "lsm");
+  await site.add({ day: 2, cpuModel: "Fast CPU", rates: { lsm: 300, lmdb: 301 } });
+  const index = site.text("index.html");
+  expect(index).toMatch(
+    /Fast CPU.* lmdb or lsm too close to tell 2026-01-02 by anonymous .*Slow CPU/,
+  );
+  expect(index).toContain(
+    "lsm ahead of lmdb all 3 runs ahead: 2.00 x lmdb 2026-01-01 by Ada makers of lsm",
+  );
+});
+
+test("other traffic that only the settings name is another question", async () => {
+  const site = newSite();
+  await site.add({ day: 1, over: { config: { traffic: "80 % reads", engines: ["a"] } } });
+  await site.add({ day: 2, over: { config: { traffic: "80 % reads", engines: ["b"] } } });
+  expect(questionPages(site)).toHaveLength(1);
+  await site.add({ day: 3, over: { config: { traffic: "20 % reads" } } });
+  expect(questionPages(site)).toHaveLength(2);
+});
+
+test("a later result of fewer stores hides no leader, who is grey once it is old", async () => {
+  const site = newSite();
+  await site.add({ day: 1, version: "1.9.0", rates: { best: 900, lsm: 200, lmdb: 100 } });
+  await site.add({ day: 2, version: "1.9.0" });
+  expect(site.text("index.html")).toMatch(/lsm ahead of lmdb .* best ahead of lsm, lmdb/);
+  await site.add({ day: 3, version: "1.2.0", benchmark: "b", rates: { best: 2, other: 1 } });
+  expect(site.text("index.html").match(/\w+ old: [\d.]+/g)).toEqual(["best old: 1.2.0"]);
+  await site.add({ day: 4, version: "1.10.0", benchmark: "b", rates: { best: 2, other: 1 } });
+  expect(site.text("index.html").match(/\w+ old: [\d.]+/g)).toEqual(["best old: 1.9.0"]);
+});
+
+test("the lines over versions have the point where a store became slower", async () => {
+  const site = newSite();
+  const results = Array.from({ length: 12 }, (_, i) => {
+    const rates = { lsm: (i < 7 ? 200 : 150) + (i % 3), lmdb: 100 + (i % 2) };
+    return site.save(resultOf({ day: i + 1, version: `1.${i}.0`, rates }));
+  });
+  await site.run(...results);
+  const changes = site.text(questionPages(site)[0]!).match(/\w+: [-+]\d+ %.*?and \S+/g);
+  expect(changes).toEqual([expect.stringMatching(/^lsm: -25 %.* between 1\.6\.0 .* and 1\.7\.0$/)]);
+});
+
+test("a withdrawn or corrected result leaves the tables, and its address says why", async () => {
+  const site = newSite();
+  const first = await site.add({ day: 1, rates: { wrong: 900, lmdb: 100 } });
+  const second = await site.add({ day: 2 }, "--corrects", first, "--reason", "a busy disk");
+  expect(site.text(`r/${first}.html`)).toMatch(new RegExp(`Corrected on .* a busy disk ${second}`));
+  expect(site.text("index.html")).not.toContain("wrong");
+  await site.run("--withdraw", `r/${second}.html`, "--reason", "a slip", "--by", "Ada");
+  expect(site.text(`r/${second}.html`)).toMatch(/Withdrawn on .* by Ada a slip/);
+  expect(site.text("index.html")).toContain("No result stands here");
+  const lines = parse<Record<string, string>>(site.read("all.csv"), { columns: true });
+  expect(lines).toHaveLength(12);
+  expect(lines[0]).toMatchObject({ address: second, status: "withdrawn", opsPerSec: "198020" });
+  expect(lines[11]).toMatchObject({ address: first, status: "corrected", store: "lmdb", run: "3" });
+  expect((await site.run("--withdraw", first, "--reason", "x")).err).toContain("already");
+});
+
+test("repeats count once for each other name, and those that disagree are shown", async () => {
+  const site = newSite();
+  const repeats = await site.add({ day: 1 }, "--by", "Ada");
+  const again = (day: number, by: string, verdict: "holds" | "fails") => {
+    const claims = [{ claim: "engine=lsm opsPerSec > engine=lmdb", verdict, unit: "times" }];
+    const rates = { lsm: verdict === "holds" ? 200 : 50, lmdb: 100 };
+    return site.add({ day, rates, over: { repeats, claims } }, "--by", by);
+  };
+  await again(2, "ada", "holds");
+  expect(site.text(`r/${repeats}.html`)).not.toContain("repeated by");
+  for (const [i, by] of ["Bob", "Bob", "Cy"].entries()) await again(3 + i, by, "holds");
+  const last = await again(6, "Di", "fails");
+  expect(site.text(`r/${repeats}.html`)).toContain("repeated by 2 others 1 repeat disagrees");
+  await site.run("--withdraw", last, "--reason", "a slip");
+  expect(site.text(`r/${repeats}.html`)).not.toContain("disagrees");
+});
+
+test("a run is the same under another title, and refused with other figures", async () => {
+  const site = newSite();
+  await site.add({ day: 1 });
+  const before = site.files();
+  const renamed = await site.run(site.save(resultOf({ day: 1, over: { title: "Mine" } })));
+  expect(renamed).toMatchObject({ exit: 0, err: expect.stringContaining("published already") });
+  const sound = site.save(resultOf({ day: 2 }));
+  const faster = site.save(resultOf({ day: 1, rates: { lsm: 400, lmdb: 100 } }));
+  const refused = await site.run(sound, faster);
+  expect(refused).toMatchObject({
+    exit: 1,
+    err: expect.stringContaining(`${faster}: the site has`),
+  });
+  expect(site.files()).toEqual(before);
+});
+
+test("text of strangers stays text", async () => {
+  const site = newSite();
+  const text = `=<img src=x onerror="alert(1)"></style><script>`;
+  const over = {
+    title: text,
+    command: [text],
+    repeats: text,
+    skipped: [{ engine: text, reason: text }],
+  };
+  const named = {
+    rates: { [text]: 2, b: 1 },
+    version: text,
+    cpuModel: text,
+    benchmark: text,
+    over,
+  };
+  await site.add({ day: 1, ...named }, "--by", text);
+  await site.add({ day: 2, ...named }, "--by", text);
+  await site.run("--withdraw", await site.add({ day: 3, ...named }), "--reason", text);
+  for (const [name, page] of Object.entries(site.files())) {
+    if (name.endsWith(".html")) expect(page, name).not.toMatch(/<img|<script>/);
+  }
+  const cells: string[][] = parse(site.read("all.csv"));
+  expect(cells.flat().filter((cell) => cell.startsWith("="))).toEqual([]);
+});
+
+test("the first page of a large site has at most 300 kB, and leads to the rest", async () => {
+  const site = newSite();
+  await site.add({ day: 1 });
+  const one = resultOf({ day: 1 });
+  for (let seed = 1; seed <= 30; seed++) {
+    const rows = Array.from({ length: 30 }, (_, i) => {
+      return one.rows.map((row) => ({ ...row, benchmark: `${seed}-${i}` }));
+    }).flat();
+    const result = { ...one, seed: 100 + seed, rows };
+    const text = publishedText(result, { makerOf: [], licence: "CC-BY-4.0" });
+    expect(Buffer.byteLength(text)).toBeLessThan(50_000);
+    fs.writeFileSync(path.join(site.dir, "data", `${addressOf(result)}.json`), text);
+  }
+  await site.run();
+  const sizes = ["index.html", "site.css", "site.js"].map((name) =>
+    Buffer.byteLength(site.read(name)),
+  );
+  expect(sizes.reduce((sum, bytes) => sum + bytes)).toBeLessThanOrEqual(300_000);
+  expect(site.text("index.html")).toContain("See all 901");
+  expect(site.read("answers.html").match(/<tr><td>/g)).toHaveLength(901);
+});
+
+test("a folder with pages of others is left alone", async () => {
+  const site = newSite();
+  fs.mkdirSync(site.dir);
+  fs.writeFileSync(path.join(site.dir, "index.html"), "mine");
+  const { exit } = await site.run(site.save(resultOf({ day: 1 })));
+  expect([exit, site.files()]).toEqual([64, { "index.html": "mine" }]);
+});

@@ -1,0 +1,33 @@
+import fs from "node:fs";
+import { expect, test } from "vitest";
+import { commandsIn, fitted } from "../../scripts/page-commands.ts";
+
+const PAGE = `## One
+    npm run -s ringbench -- engines --rival "/a/rival --engine=redb" \\
+        --db-bench --db-bench-cache same --json   # a remark
+    npm run -s ringbench -- sim --seeds 3
+### Two
+Text with npm run -s ringbench -- engines in it.
+    npm run -s ringbench -- ycsb load --dir data
+`;
+
+test("measuring commands are found with their headings, and fitted to the machine", () => {
+  const [first, second, ...others] = commandsIn(PAGE);
+  expect([first!.heading, second!.heading, others]).toEqual(["One", "Two", []]);
+  const bare = { rivals: undefined, hasDbBench: false, dataDir: "d" };
+  expect(fitted(first!.words, bare)).toEqual({
+    words: ["engines"],
+    lacking: ["the rivals", "db_bench"],
+  });
+  expect(fitted(first!.words, { ...bare, rivals: "r", hasDbBench: true }).words).toEqual([
+    ...["engines", "--rival", "r/rival --engine=redb"],
+    ...["--db-bench", "--db-bench-cache", "same"],
+  ]);
+  expect(fitted(second!.words, bare).words).toEqual(["ycsb", "load", "--dir", "d"]);
+});
+
+test("every command of the page of results that can be published is found", () => {
+  const page = fs.readFileSync("docs/results.md", "utf8");
+  const lines = page.match(/^ {4}npm run -s ringbench -- (?:engines|choose|quorum|ycsb) /gm)!;
+  expect(commandsIn(page)).toHaveLength(lines.length);
+});
