@@ -73,6 +73,7 @@ function create(
   checkFolder("the project", dir);
   // Packing takes seconds, so mistakes are looked for before, with an empty tarball.
   checkAbsent(dir, plan({ version: ringbenchVersion(), bytes: Buffer.alloc(0) }));
+  if (from === undefined) context.warn("packing ringbench for the project");
   const starter = plan(packRingbench(from));
   checkAbsent(dir, starter);
   writeAll(dir, starter);

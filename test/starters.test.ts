@@ -1,0 +1,150 @@
+// The starter projects as a stranger gets them: made from the tarball with the Node of the machine,
+// committed, cloned, and run there by the steps of their own workflows.
+
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, test } from "vitest";
+import { parse } from "yaml";
+
+const ROOT = fileURLToPath(new URL("..", import.meta.url));
+
+let room: string;
+
+/** As a user's shell: with the Node of the machine, and nothing of the job that runs this test. */
+function environment(): NodeJS.ProcessEnv {
+  const inherited = Object.entries(process.env).filter(
+    ([name]) =>
+      !/^npm_(lifecycle|package|command|execpath|node|config_local_prefix)/i.test(name) &&
+      !/^(VITEST|NODE_OPTIONS|NODE_PATH|INIT_CWD|RINGBENCH_|GITHUB_|GIT_|FORCE_COLOR)/.test(name),
+  );
+  const folders = (process.env.PATH ?? "").split(path.delimiter);
+  return {
+    ...Object.fromEntries(inherited),
+    PATH: folders.filter((folder) => !/node_modules|node-gyp-bin/.test(folder)).join(":"),
+    ...{ npm_config_prefer_offline: "true", npm_config_audit: "false" },
+  };
+}
+
+/** Returns the standard output of a command; a failure has both streams and the exit code. */
+async function shell(cwd: string, command: string): Promise<string> {
+  const options = { cwd, env: environment() };
+  return (await promisify(execFile)("sh", ["-ec", command], options)).stdout;
+}
+
+const COMMIT =
+  "git add -A; git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -qm a";
+const LOCK = "npm install --package-lock-only";
+
+function ringbenchNew(cwd: string, words: string): Promise<string> {
+  const bin = path.join(room, "node_modules", ".bin");
+  return shell(cwd, `"${process.execPath}" "${bin}/ringbench" new ${words}`);
+}
+
+interface Step {
+  readonly run?: string;
+  readonly "working-directory"?: string;
+}
+
+/** Runs the commands of the only workflow in a fresh clone; returns the clone and the output. */
+async function runWorkflow(repository: string): Promise<{ clone: string; out: string }> {
+  const clone = `${repository}-clone`;
+  await shell(room, `git clone -q "${repository}" "${clone}"`);
+  const folder = path.join(clone, ".github", "workflows");
+  const { jobs } = parse(fs.readFileSync(path.join(folder, fs.readdirSync(folder)[0]!), "utf8"));
+  let out = "";
+  for (const step of Object.values<{ steps: Step[] }>(jobs).flatMap(({ steps }) => steps)) {
+    if (step.run) out += await shell(path.join(clone, step["working-directory"] ?? ""), step.run);
+  }
+  return { clone, out };
+}
+
+function edit(file: string, ...changes: (readonly [string, string])[]): void {
+  let text = fs.readFileSync(file, "utf8");
+  for (const [before, after] of changes) {
+    if (!text.includes(before)) throw new Error(`${file} lacks ${before}`);
+    text = text.replace(before, after);
+  }
+  fs.writeFileSync(file, text);
+}
+
+const STORE = `exports.Store = class extends Map {
+  get(key) {
+    return super.get(key);
+  }
+};
+`;
+/** A read takes a millisecond instead of a microsecond. */
+const SLOWDOWN = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);";
+
+const isInstalled = process.env.RINGBENCH_INSTALL === "1";
+
+describe.skipIf(!isInstalled)("starter projects from the tarball (RINGBENCH_INSTALL)", () => {
+  beforeAll(async () => {
+    room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
+    // A copy is packed, since other tests build in the checkout at the same time.
+    const copy = path.join(room, "sources");
+    const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
+    for (const file of listed.split("\0").filter((name) => name !== "")) {
+      if (fs.existsSync(path.join(ROOT, file))) {
+        fs.cpSync(path.join(ROOT, file), path.join(copy, file));
+      }
+    }
+    await shell(ROOT, `"${process.execPath}" scripts/build.ts "${copy}/dist"`);
+    fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
+    await shell(copy, "npm pack --pack-destination ..");
+    await shell(room, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
+    // The projects must need neither.
+    await shell(room, "rm -r sources ringbench-*.tgz");
+  });
+  afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
+
+  test.concurrent("the CI of an engine is green, and leaves a report", async ({ expect }) => {
+    await ringbenchNew(room, "engine mine");
+    const dir = path.join(room, "mine");
+    await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
+    const { clone, out } = await runWorkflow(dir);
+    expect(out).toMatch(/^pass +R6 /m);
+    const [report] = fs.globSync("results/*/report.html", { cwd: clone });
+    expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
+    expect(await shell(clone, "git status --porcelain")).toBe("");
+
+    // The one in CommonJS has the same packages.
+    await ringbenchNew(room, "engine common --type commonjs");
+    const common = path.join(room, "common");
+    fs.renameSync(path.join(clone, "node_modules"), path.join(common, "node_modules"));
+    expect(await shell(common, "npm test -- --filter basics")).toMatch(/^pass .*basics/m);
+    expect(fs.readFileSync(path.join(common, "dist", "engine.js"), "utf8")).toContain("require(");
+  });
+
+  test.concurrent("the CI of a gate is green, and finds a slowdown", async ({ expect }) => {
+    const dir = path.join(room, "store");
+    fs.mkdirSync(dir);
+    fs.writeFileSync(path.join(dir, "index.js"), STORE);
+    await shell(dir, `npm init -y; git init -q -b main; ${COMMIT}`);
+    await ringbenchNew(dir, "gate .");
+    const home = path.join(dir, "perf-gate");
+    edit(
+      path.join(home, "gated-engine.js"),
+      ["// const { Store }", "const { Store }"],
+      ["new Map()", "new Store()"],
+    );
+    const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
+    edit(path.join(home, "gate.sh"), ["fillrandom,readrandom", short]);
+    await shell(home, `${LOCK}; ${COMMIT}`);
+    // The commit that adds the gate has no base, so no noise can fail it.
+    const { clone, out } = await runWorkflow(dir);
+    expect(out).toMatch(/^new/m);
+
+    await shell(clone, "git switch -q -c slower");
+    edit(path.join(clone, "index.js"), ["return", `${SLOWDOWN}\n    return`]);
+    await shell(clone, COMMIT);
+    await expect(shell(path.join(clone, "perf-gate"), "npm run gate")).rejects.toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/readrandom opsPerSec .* regressed/),
+    });
+  });
+});
