@@ -55,6 +55,8 @@ export function withPagePaths(text: string): string {
 
 interface GitState {
   readonly gitCommit?: string;
+  /** ISO 8601, UTC. */
+  readonly gitCommittedAt?: string;
   readonly gitDirty?: boolean;
   /** The SHA-256 of each file that differs from the commit; "" for one that is gone. */
   readonly gitChanges?: Readonly<Record<string, string>>;
@@ -84,16 +86,17 @@ function readGitState(dir: string): GitState {
         encoding: "utf8",
         stdio: ["ignore", "pipe", "ignore"],
       });
-    const gitCommit = git("rev-parse", "HEAD").trim();
+    const [seconds, gitCommit = ""] = git("rev-list", "-1", "--timestamp", "HEAD").split(/\s/);
+    const commit = { gitCommit, gitCommittedAt: new Date(1000 * Number(seconds)).toISOString() };
     // Names are separated by zeros, so that none has quotes.
     const changed = git("diff", "--name-only", "--no-renames", "--relative", "-z", "HEAD");
     const names = changed.split("\0").filter((name) => name !== "");
-    if (names.length === 0) return { gitCommit, gitDirty: false };
+    if (names.length === 0) return { ...commit, gitDirty: false };
     const hashes = names.map((name) => {
       const file = path.join(dir, name);
       return [name, fs.existsSync(file) ? sha256Of(fs.readFileSync(file)) : ""];
     });
-    return { gitCommit, gitDirty: true, gitChanges: Object.fromEntries(hashes) };
+    return { ...commit, gitDirty: true, gitChanges: Object.fromEntries(hashes) };
   } catch {
     // Without git or a commit, a report is still valid.
     return {};

@@ -445,6 +445,8 @@ export const environmentSchema = z.object({
   v8: z.string(),
   ringbench: z.string(),
   gitCommit: z.string().optional(),
+  /** When that commit was made: ISO 8601, UTC. */
+  gitCommittedAt: z.string().optional(),
   gitDirty: z.boolean().optional(),
   /** The SHA-256 of each file that differs from the commit; "" for one that is gone. */
   gitChanges: z.record(z.string(), z.string()).optional(),

@@ -75,26 +75,30 @@ export function statusOf({ notice }: Listed): "current" | "corrected" | "withdra
   return notice.correctedBy === undefined ? "withdrawn" : "corrected";
 }
 
-/** Tells whether these entries, the newest first, have a newer version of a store. */
+/** Tells whether these entries have a newer version of a store. */
 export function oldVersions(entries: readonly Entry[]): (store: StoreStanding) => boolean {
-  const newest = new Map<string, string>();
-  const seen = new Set<string>();
-  for (const { standing } of entries.filter(stands).reverse()) {
-    for (const { store, version } of standing.stores) {
-      // Commits have no order of their own: the one that was first measured later is the newer.
-      if (seen.has(`${store} ${version}`)) continue;
-      seen.add(`${store} ${version}`);
-      const known = newest.get(store);
-      if (known === undefined || compareReleases(version, known) >= 0) newest.set(store, version);
-    }
+  const newest = new Map<string, StoreStanding>();
+  for (const each of entries.filter(stands).flatMap(({ standing }) => standing.stores)) {
+    const known = newest.get(each.store);
+    if (known === undefined || compareVersions(each, known) > 0) newest.set(each.store, each);
   }
-  return ({ store, version }) => (newest.get(store) ?? version) !== version;
+  return (each) => {
+    const known = newest.get(each.store) ?? each;
+    const areDated = each.committedAt !== undefined && known.committedAt !== undefined;
+    return (areDated ? compareVersions : compareReleases)(each, known) < 0;
+  };
 }
 
 const NUMERIC = new Intl.Collator("en", { numeric: true });
 
-function compareReleases(left: string, right: string): number {
-  return NUMERIC.compare(left.split("+")[0]!, right.split("+")[0]!);
+function compareReleases(left: StoreStanding, right: StoreStanding): number {
+  if (left.version === right.version) return 0;
+  return NUMERIC.compare(left.version.split("+")[0]!, right.version.split("+")[0]!);
+}
+
+export function compareVersions(left: StoreStanding, right: StoreStanding): number {
+  const [ours = "", theirs = ""] = [left.committedAt, right.committedAt];
+  return compareReleases(left, right) || Number(ours > theirs) - Number(ours < theirs);
 }
 
 /**
@@ -103,7 +107,7 @@ function compareReleases(left: string, right: string): number {
  * not hide who led.
  */
 export function answersOf(entries: readonly Entry[]): Entry[] {
-  const standing = entries.filter(stands);
+  const standing = entries.filter((each) => stands(each) && !each.standing.isPreliminary);
   const ranked = standing.filter((entry) => entry.standing.leaders.length > 0);
   const shown: Entry[] = [];
   for (const entry of ranked) {

@@ -88,10 +88,12 @@ table { font-size: 13.5px; width: 100%; }
 .list td > a:first-child[href*="r/"] { white-space: nowrap; }
 .list td > a.title[href] { white-space: normal; }
 .filters { display: flex; flex-wrap: wrap; gap: 8px 14px; align-items: end; font-size: 13px; }
+.filters + table { margin-top: 14px; }
 .filters label { display: grid; color: var(--muted); max-width: 100%; }
 .filters select { font: inherit; padding: 4px; max-width: 170px; }
 .filters output { color: var(--muted); padding: 4px 0; }
 .standing th { overflow-wrap: normal; }
+.standing thead td { border-bottom: 1px solid var(--line); }
 .standing th > small { padding: 0; }
 .standing .bars { width: 36%; vertical-align: middle; }
 .bars span { display: block; height: 10px; border-radius: 2px; background: var(--accent); }
@@ -112,6 +114,8 @@ table { font-size: 13.5px; width: 100%; }
   .list td { display: block; overflow-wrap: anywhere; position: relative; padding: 2px 0 2px 92px; }
   .list td::before { position: absolute; left: 0; color: var(--muted); content: var(--label); }
   .standing th, .standing td { padding: 5px 4px; }
+  .standing tbody th { overflow-wrap: anywhere; }
+  nav a:first-child { width: 100%; }
 }
 `;
 }

@@ -4,7 +4,7 @@
 import { formatNanoseconds, formatRate } from "../format.ts";
 import { html, type Markup } from "../page/markup.ts";
 import { assignSlots, PALETTE } from "../palette.ts";
-import type { Entry } from "./catalogue.ts";
+import { compareVersions, type Entry } from "./catalogue.ts";
 
 /** Returns where the level of a series changes: `index` is that of the first value after it. */
 export type FindChanges = (values: readonly number[]) => readonly {
@@ -21,8 +21,18 @@ interface Point {
   readonly day: string;
 }
 
-/** Nothing unless a store has been measured twice. @param entries the oldest first */
-export function linesSection(entries: readonly Entry[], find: FindChanges): Markup | undefined {
+/** An old version may be measured late. Its place is by the stores that both results have. */
+function byVersions(left: Entry, right: Entry): number {
+  const orders = left.standing.stores.flatMap((ours) => {
+    const theirs = right.standing.stores.find(({ name }) => name === ours.name);
+    return theirs === undefined ? [] : [Math.sign(compareVersions(ours, theirs))];
+  });
+  return orders.reduce((sum, order) => sum + order, 0);
+}
+
+/** Nothing unless a store has been measured twice. @param measured the oldest first */
+export function linesSection(measured: readonly Entry[], find: FindChanges): Markup | undefined {
+  const entries = measured.toSorted(byVersions);
   const all = entries.flatMap(({ listed, standing }, at) => {
     return standing.stores.map(({ name, median: value, version }) => {
       return { name, at, value, version, day: listed.startedAt.slice(0, 10) };
@@ -59,16 +69,15 @@ between ${before.version} (${before.day}) and ${after.version} (${after.day})</l
     return html`<line x1="0" x2="100%" y1="${y}" y2="${y}"/>
 <text y="${y - 5}">${part === 0 ? "0" : format(part * top)}</text>`;
   });
-  const days = [entries[0]!, entries.at(-1)!].map(({ listed }) => listed.startedAt.slice(0, 10));
   const told = drawn.flatMap((each) => each.told);
   const what = isLatency ? "Response p99" : "Operations per second";
-  return html`<section id="versions"><h2>${what}, result by result</h2>
+  return html`<section id="versions"><h2>${what}, by version</h2>
 <p class="keys">${drawn.map(({ key }) => key)}</p>
 <svg class="lines" role="img" aria-label="${what} in ${entries.length} results">${grid}
 <svg x="14%" y="18" width="84%" height="204" viewBox="0 0 ${entries.length - 1} 1000"
 preserveAspectRatio="none">${drawn.map(({ paths }) => paths)}</svg>
-<text x="14%" y="244">${days[0]}</text>
-<text x="98%" y="244" text-anchor="end">${days[1]}</text></svg>
+<text x="14%" y="244">oldest</text>
+<text x="98%" y="244" text-anchor="end">newest</text></svg>
 ${told.length > 0 ? html`<ul>${told}</ul>` : html`<p class="legend-text">${NO_CHANGE}</p>`}
 </section>`;
 }

@@ -29,6 +29,8 @@ export interface StoreStanding extends Spread {
   /** Without them. */
   readonly store: string;
   readonly version: string;
+  /** The time of its commit, which orders the versions of our own engines within a release. */
+  readonly committedAt: string | undefined;
   readonly p99Ns: number | undefined;
 }
 
@@ -49,6 +51,8 @@ export interface Standing {
   readonly sure: string;
   /** The verdict in sentences. */
   readonly text: string;
+  /** Whether it only led to another standing of its result, and is no answer by itself. */
+  readonly isPreliminary?: true;
 }
 
 export interface Summary {
@@ -111,7 +115,7 @@ function standingOf(result: Result, set: ComparisonSet): Standing {
       set.benchmark === "mix"
         ? (traffic ?? "mix")
         : [traffic ?? [], set.benchmark].flat().join(": "),
-    size: formatBytes(row.records * row.valueBytes),
+    size: formatBytes(Number(config.dataBytes) || row.records * row.valueBytes),
     durability: row.durability,
     conditions: set.conditions.replace(/^durability \w+ · /, ""),
     isLatency: set.open,
@@ -125,7 +129,9 @@ function storeOf(set: ComparisonSet, group: Group, environment: Environment): St
   if (figure === undefined) return [];
   const store = group.subject.engine.split(/[ #]/)[0]!;
   const p99Ns = spread(group.rows.map(({ latencyNs }) => latencyNs?.p99))?.median;
-  return [{ name: nameOf(group), store, version: versionOf(group, environment), ...figure, p99Ns }];
+  const version = versionOf(group, environment);
+  const committedAt = version === group.engineVersion ? undefined : environment.gitCommittedAt;
+  return [{ name: nameOf(group), store, version, committedAt, ...figure, p99Ns }];
 }
 
 function nameOf({ subject, rows }: Group): string {
@@ -139,13 +145,14 @@ function versionOf({ engineVersion }: Group, { ringbench, gitCommit }: Environme
   return isOurs ? `${engineVersion}+${gitCommit.slice(0, 7)}` : engineVersion;
 }
 
-type Lead = Pick<Standing, "leaders" | "sure" | "text">;
+type Lead = Pick<Standing, "leaders" | "sure" | "text" | "isPreliminary">;
 
 function leadOfChoice({ answer: told }: Result, set: ComparisonSet, choice: Choice): Lead {
   const { answer, rows, pairs } = choice;
   const [best] = answer.engines;
   if (told !== undefined && set.benchmark.endsWith("profiles")) {
-    return { leaders: [], sure: "not ranked", text: "Of profiles, only a proof names the best." };
+    const text = "Of profiles, only a proof names the best.";
+    return { leaders: [], sure: "not ranked", text, isPreliminary: true };
   }
   if (best === undefined || rows.length === 1) {
     return { leaders: [], sure: "not ranked", text: answer.text };

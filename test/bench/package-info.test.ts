@@ -20,7 +20,8 @@ test.each([
     git("add", "source.ts");
     git("commit", "--quiet", "--message", "one");
     fs.writeFileSync(path.join(dir, written), "choose: {}");
-    const { gitCommit: _, ...state } = gitState(dir);
+    const { gitCommit, gitCommittedAt, ...state } = gitState(dir);
+    expect(`${gitCommit} ${gitCommittedAt}`).toMatch(/^[\da-f]{40} 20\d\d-.*Z$/);
     const gitChanges = { "source.ts": sha256Of("choose: {}") };
     expect(state).toEqual({ gitDirty, ...(gitDirty && { gitChanges }) });
   } finally {

@@ -81,6 +81,21 @@ test("a later result of fewer stores hides no leader, who is grey once it is old
   expect(site.text("index.html").match(/\w+ old: [\d.]+/g)).toEqual(["best old: 1.9.0"]);
 });
 
+test("our own commits are ordered by their time, not by that of results", async () => {
+  const site = newSite();
+  const { environment } = resultOf({ day: 1 });
+  for (const [day, month] of [2, 1].entries()) {
+    const commit = {
+      gitCommit: `abcdef${month}`,
+      gitCommittedAt: `2025-0${month}-01T00:00:00.000Z`,
+    };
+    const over = { environment: { ...environment, ...commit } };
+    await site.add({ day: day + 1, version: environment.ringbench, over });
+  }
+  expect(site.text("index.html")).toMatch(/lsm old: \S+\+abcdef1/);
+  expect(site.text(questionPages(site)[0]!)).toMatch(/abcdef1 to \S+abcdef2/);
+});
+
 test("the lines over versions have the point where a store became slower", async () => {
   const site = newSite();
   const results = Array.from({ length: 12 }, (_, i) => {
