@@ -37,6 +37,13 @@ export function parseEngineSetting(name: string, text: string): string | number 
   return Number.isNaN(value) ? text : value;
 }
 
+/** The value as `parseEngineSetting` reads it, with a unit where that is exact: 12MiB. */
+export function engineSettingText(name: string, value: string | number | boolean): string {
+  if (!name.endsWith("Bytes") || typeof value !== "number" || value <= 0) return String(value);
+  const unit = ["GiB", "MiB", "KiB"].find((each) => value % BYTE_UNITS[each.toLowerCase()]! === 0);
+  return unit === undefined ? String(value) : `${value / BYTE_UNITS[unit.toLowerCase()]!}${unit}`;
+}
+
 /**
  * A point before three digits, which many countries write between thousands: 100.000, 12.500. Other
  * fractions of three digits are taken as written, since nobody writes the zero behind 12.5.

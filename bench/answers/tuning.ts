@@ -14,7 +14,7 @@ import type { EngineOptions, EngineProfile } from "../../engines/engine.ts";
 import type { Choice, ChoiceRow } from "../../reports/choice.ts";
 import { COUNTS_FROM } from "../../reports/choice-sentences.ts";
 import { compactionLeftText, formatBytes } from "../../reports/format.ts";
-import { withSettings } from "../targets/run-target.ts";
+import { engineSettingText } from "../quantity.ts";
 import { choiceOf, samplesOf } from "./choice.ts";
 import { type MeasureOptions, measure, STARTS_MIN, type Starts } from "./measure.ts";
 import { deviationOf, type Lead, leadOf, startsToFind } from "./ordering.ts";
@@ -170,6 +170,13 @@ function proofStarts(tried: Round, [fastest]: readonly Candidate[]): number {
   return startsToFind({ ratio, deviation, error: ERROR }, STARTS_MIN, PROOF_STARTS_MAX);
 }
 
+/** `blockBytes=16KiB`, as commands take them. */
+export function settingWords(settings: Settings): string[] {
+  return Object.entries(settings).map(
+    ([name, value]) => `${name}=${engineSettingText(name, value)}`,
+  );
+}
+
 async function measureRound(
   trial: Trial,
   stage: Stage,
@@ -178,7 +185,7 @@ async function measureRound(
 ): Promise<Round | undefined> {
   const { engine } = trial.base;
   const engines = entries.map(({ settings }) => {
-    return { name: withSettings(engine, settings), engine, settings };
+    return { name: [engine, ...settingWords(settings)].join(" "), engine, settings };
   });
   const { records, errorShare, startSeconds } = await trial.withStores(stage, engines, (run) => {
     return measure(run, {

@@ -5,7 +5,7 @@ import path from "node:path";
 import type { Command } from "commander";
 import { scaleText } from "../../reports/choice-growth.ts";
 import { formatCommand, shellWord } from "../../reports/format.ts";
-import type { Tuning } from "../answers/tuning.ts";
+import { settingWords, type Tuning } from "../answers/tuning.ts";
 import { challengerOf, chosenOf, tuningAnswer } from "../answers/tuning-text.ts";
 import { makeFolders } from "../data-dir.ts";
 import type { Question } from "./choose-flags.ts";
@@ -46,9 +46,10 @@ export async function saveSettings(
 
 function flagsOf({ asked, tuning }: Answered): string[] {
   const { engine } = asked.engines[0]!;
-  return Object.entries(chosenOf(tuning!).settings).flatMap(([name, value]) => {
-    return ["--setting", `${engine}.${name}=${value}`];
-  });
+  return settingWords(chosenOf(tuning!).settings).flatMap((word) => [
+    "--setting",
+    `${engine}.${word}`,
+  ]);
 }
 
 /** Lines that say how to use the answer. */

@@ -145,7 +145,7 @@ test("on a rough one it is found as often in the time that the first answer name
 });
 
 test("winners are combined and loaded anew; of two for one setting, the faster", async () => {
-  const profiles = { a: { x: 1 }, b: { x: 2 }, c: { y: 1 }, same: { z: 1 } };
+  const profiles = { a: { x: 1 }, b: { x: 2 }, c: { y: 1 }, same: { zBytes: 3072 } };
   const { tuning, loads } = await trialIn({
     profiles,
     behave: ({ x = 0, y }) => {
@@ -153,7 +153,7 @@ test("winners are combined and loaded anew; of two for one setting, the faster",
     },
   });
   expect(loads).toEqual([
-    ["e", "e x=1", "e x=2", "e y=1", "e z=1"],
+    ["e", "e x=1", "e x=2", "e y=1", "e zBytes=3KiB"],
     ["e", "e x=2 y=1"],
   ]);
   expect(chosenOf(tuning).gain!.ratio).toBeCloseTo(1.8, 1);
