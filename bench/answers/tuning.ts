@@ -28,6 +28,8 @@ const ERROR = 0.005;
 /** The proof has enough starts to find a gain of this factor, unless that takes more than these. */
 export const FOUND_FROM = 1.15;
 export const PROOF_STARTS_MAX = 24;
+/** Two stores with fewer starts say little about their noise. A clear lead ends it at half. */
+const PROOF_STARTS_MIN = 8;
 /** The part of the time that is for the profiles; the rest is for the proof. */
 export const PROFILES_SHARE = 2 / 3;
 
@@ -99,8 +101,10 @@ export async function tune(trial: Trial): Promise<Tuning | undefined> {
   if (tried.candidates[0]!.failure !== undefined) return { verdict: "failed", tried };
   const winners = winnersOf(tried.candidates, profiles);
   if (winners.length === 0) return { verdict: "as-good", tried };
+  const sought = { ratio: FOUND_FROM, deviation: tried.noise!.deviation, error: ERROR };
+  const startsMin = startsToFind(sought, PROOF_STARTS_MIN, PROOF_STARTS_MAX);
+  const again = { seconds: seconds - plan.seconds, startsMin };
   const prove = (chosen: readonly Candidate[]) => {
-    const again = { seconds: seconds - plan.seconds, startsMin: proofStarts(tried, chosen) };
     return measureRound(trial, "proof", [defaults, combine(chosen, trial)], again);
   };
   let proof = await prove(winners);
@@ -161,13 +165,6 @@ function combine(winners: readonly Candidate[], { base, profiles }: Trial): Entr
     settings: { ...base.settings, ...changesOf(winners, profiles) },
     why: winners.map(({ why }) => why).join("; "),
   };
-}
-
-/** A gain that is surely large needs fewer starts than the smallest that is to be found. */
-function proofStarts(tried: Round, [fastest]: readonly Candidate[]): number {
-  const ratio = Math.max(FOUND_FROM, 1 + fastest!.gain!.ciPercent[0] / 100);
-  const { deviation } = tried.noise!;
-  return startsToFind({ ratio, deviation, error: ERROR }, STARTS_MIN, PROOF_STARTS_MAX);
 }
 
 /** `blockBytes=16KiB`, as commands take them. */
