@@ -129,10 +129,10 @@ describe("new gate", () => {
     expect(read(dir, "perf-gate/gated-engine.js")).toContain(line);
     // Only a process of ringbench answers to its name where it is not installed.
     const words = [MAIN, "engines", "--engines", "./perf-gate/gated-engine.js", "--json"];
-    const size = ["--benchmarks", "fillbatch,readrandom", "--records", "2000"];
+    const size = ["--benchmarks", "fillrandom,fillbatch,readrandom", "--records", "2000"];
     const options = { cwd: dir, encoding: "utf8", stdio: "pipe" } as const;
     const out = execFileSync(process.execPath, [...words, ...size], options);
-    expect(JSON.parse(out).rows[1].perOperation[0].returns).toEqual({ OK: 2000 });
+    expect(JSON.parse(out).rows[2].perOperation[0].returns).toEqual({ OK: 2000 });
   });
 
   const built = { "package.json": '{ "scripts": { "build": "tsc" } }', "package-lock.json": "" };
