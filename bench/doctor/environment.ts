@@ -94,6 +94,8 @@ type Facts = Omit<Environment, "warnings">;
 
 /** File systems in memory, which do not survive a power failure. */
 const IN_MEMORY: ReadonlySet<string> = new Set(["tmpfs", "ramfs"]);
+/** The root of a container. With `podman run --rm` it is `volatile`: a sync does nothing. */
+const OVERLAYS: ReadonlySet<string> = new Set(["overlay", "fuse.fuse-overlayfs"]);
 const CLOCK_STEP_MAX_NS = 1000;
 
 /** One line for each reason to doubt the figures. */
@@ -146,6 +148,13 @@ function checkCores({ cores }: Facts): Check {
 
 function checkFileSystem({ fileSystem }: Facts): Check {
   if (fileSystem === undefined) return unknown("file system", "its type is not to be seen");
+  if (OVERLAYS.has(fileSystem)) {
+    return poor(
+      "file system",
+      `the data lies on ${fileSystem}, not on a volume: writes cost more, and syncs may be ignored`,
+      "give the container a volume (-v ringbench:/data), and name it by --dir",
+    );
+  }
   if (!IN_MEMORY.has(fileSystem)) return good("file system", fileSystem);
   return poor(
     "file system",

@@ -102,9 +102,11 @@ function checkQuota({ quota: before }: Sample, { quota: after }: Sample): Check 
   const limit = `${formatDigits(after.cores)} cores`;
   if (times === 0) return good(name, `${limit}, and nothing was held back`);
   const found = `held back ${formatCount(times)} times`;
+  const onHost = "lift the limit of the container on its host: --cpuset-cpus instead of --cpus";
   // In a container, the limit may belong to a control group that only the host sees.
-  if (after.file === "") return poor(name, found, "lift the limit of the container on its host");
-  return poor(name, `${found}: ${limit}`, `echo ${after.lifted} | sudo tee ${after.file}`);
+  if (after.file === "") return poor(name, found, onHost);
+  const cure = after.isOfContainer ? onHost : `echo ${after.lifted} | sudo tee ${after.file}`;
+  return poor(name, `${found}: ${limit}`, cure);
 }
 
 function checkSwap({ swap: before }: Sample, { swap: after }: Sample): Check {
@@ -195,6 +197,8 @@ interface CpuQuota {
   /** File of that limit; below, the content that removes the limit. */
   readonly file: string;
   readonly lifted: string;
+  /** Whether the topmost group has it: that of a whole machine can have none. */
+  readonly isOfContainer: boolean;
   readonly timesThrottled: number;
 }
 
@@ -264,6 +268,7 @@ function cpuQuota(files: SystemFiles): CpuQuota | undefined {
     cores: Number.POSITIVE_INFINITY,
     file: "",
     lifted: "",
+    isOfContainer: false,
     timesThrottled: 0,
   };
   for (const line of groups.split("\n")) {
@@ -277,7 +282,8 @@ function cpuQuota(files: SystemFiles): CpuQuota | undefined {
       const limit = isFirstVersion ? firstVersionLimit(files, dir) : limitOf(files, dir);
       const throttled = numberAfter(readText(files, `${dir}/cpu.stat`), "nr_throttled") ?? 0;
       const timesThrottled = quota.timesThrottled + throttled;
-      quota = { ...quota, ...(limit.cores < quota.cores ? limit : {}), timesThrottled };
+      const tighter = limit.cores < quota.cores ? { ...limit, isOfContainer: depth === 0 } : {};
+      quota = { ...quota, ...tighter, timesThrottled };
     }
   }
   return quota;

@@ -72,6 +72,8 @@ test.each<[CheckName, string, Given]>([
   ["free space", "a full disk", { freeBytes: 2 ** 30 }],
   ["governor", "a governor that saves", { environment: { governor: "powersave" } }],
   ["file system", "data in memory", { environment: { fileSystem: "tmpfs" } }],
+  ["file system", "the root of a container", { environment: { fileSystem: "overlay" } }],
+  ["file system", "that of a user", { environment: { fileSystem: "fuse.fuse-overlayfs" } }],
   ["load average", "a busy machine", { environment: { loadAverage: 5 } }],
   ["clock", "a coarse clock", { environment: { clockStepNs: 1e6 } }],
 ])("%s: %s is poor, alone, and makes the machine unfit", async (name, _what, given) => {

@@ -99,6 +99,20 @@ test("a group above may hold this process back", () => {
   });
 });
 
+test("the limit of a container is lifted on its host", () => {
+  const before = {
+    "/proc/self/cgroup": "0::/\n",
+    "/sys/fs/cgroup/cpu.max": "50000 100000\n",
+    "/sys/fs/cgroup/cpu.stat": "nr_periods 5\nnr_throttled 0\n",
+  };
+  const after = { ...before, "/sys/fs/cgroup/cpu.stat": "nr_periods 9\nnr_throttled 4\n" };
+  expect(check("CPU quota", after, before)).toMatchObject({
+    state: "poor",
+    found: expect.stringMatching(/^held back 4 times: 0\.50* cores$/),
+    cure: expect.stringContaining("--cpuset-cpus"),
+  });
+});
+
 test("groups of the first version have files of other names", () => {
   const before = {
     "/proc/self/cgroup": "5:devices:/x\n4:cpu,cpuacct:/box\n0::/\n",
