@@ -187,7 +187,8 @@ export class MemoryGroups {
 
 export const GROUP_CURE =
   "a limit of memory needs a control group, and this process may not make one: run it as root, " +
-  "or log in where systemd serves users, so that `systemd-run --user --scope true` works";
+  "or log in where systemd serves users, so that `systemd-run --user --scope true` works; " +
+  "a container must be started with writable groups, as docs/container.md shows";
 
 /**
  * The own subtree of version 2, if it has memory to give. Processes leave its root for a leaf, as a

@@ -1,0 +1,29 @@
+// The image is not built in tests. These keep its files in step with the package.
+
+import { expect, test } from "vitest";
+import { readText } from "../tidy/checkout.ts";
+
+const containerfile = readText("Containerfile");
+const manifest = JSON.parse(readText("package.json"));
+
+test("the image links the command of the package", () => {
+  expect(containerfile).toContain(`/ringbench/${manifest.bin.ringbench} /usr/local/bin/ringbench`);
+});
+
+test("the script that `npm ci` runs is copied before", () => {
+  const [before] = containerfile.split("RUN npm ci");
+  expect(before).toContain(`COPY ${manifest.scripts.prepare.replace("node ", "")} `);
+});
+
+test("Node and the drivers have versions in the lock file", () => {
+  const { packages } = JSON.parse(readText("package-lock.json"));
+  const names = ["node", ...Object.keys(manifest.peerDependencies)];
+  expect(names).toEqual(expect.arrayContaining(["pg", "redis"]));
+  expect(names.filter((name) => packages[`node_modules/${name}`] === undefined)).toEqual([]);
+});
+
+test("what Git ignores stays out of the build", () => {
+  const ignored = readText(".gitignore").trim().split("\n");
+  const patterns = ignored.map((line) => `**/${line.replace(/\/$/, "")}`);
+  expect(readText(".dockerignore").split("\n")).toEqual(expect.arrayContaining(patterns));
+});
