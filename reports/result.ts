@@ -465,6 +465,8 @@ export const answerSchema = z.object({
   about: z.array(z.string()),
   /** Why others will not do, a line each. */
   others: z.array(z.string()),
+  /** Of settings, the workloads that prove their leader better than the defaults. */
+  proved: z.array(z.string()).optional(),
 });
 
 /** A file of the user, as an engine of theirs. */

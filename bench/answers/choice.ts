@@ -14,7 +14,7 @@ import { steadinessOfStarts } from "./steady.ts";
 import type { Wish } from "./wishes.ts";
 
 /** Probability that any pair is ordered wrongly, over all looks. */
-const ERROR = 0.01;
+export const ERROR = 0.01;
 
 interface ChoiceOptions {
   /** The workload that the choice is for. */
@@ -81,7 +81,7 @@ function rowsOf(starts: readonly StartFigures[], workload: string): Row[] {
 }
 
 /** With what the engine did after its writes. */
-function rateOf({ settled, opsPerSec }: Row): number {
+export function rateOf({ settled, opsPerSec }: Row): number {
   return settled?.opsPerSec ?? opsPerSec;
 }
 
@@ -163,6 +163,6 @@ function p99Of(results: readonly OperationResult[], names: readonly string[]): n
 }
 
 /** The geometric mean, by which engines are ordered too. */
-function typical(rates: readonly number[]): number {
+export function typical(rates: readonly number[]): number {
   return Math.exp(sum(rates.map(Math.log)) / rates.length);
 }

@@ -38,6 +38,8 @@ export function tuningAnswer(tuning: Tuning): string {
   const defaults = (proof ?? tried).candidates[0]!;
   const theirs = defaultsName(tuning);
   if (verdict === "failed") return `No answer: ${theirs} failed: ${defaults.failure}`;
+  if (verdict === "not-compared")
+    return `No answer: no profile could be measured beside ${theirs}.`;
   const challenger = challengerOf(tuning);
   const lead = leadText(challenger, theirs);
   if (verdict === "not-proved") {
@@ -69,11 +71,16 @@ function leadText(challenger: Candidate | undefined, theirs: string): string {
 }
 
 /** Why a lead does not count, or how long it takes to be sure that there is none. */
-function doubtText(challenger: Candidate | undefined, { tried: { noise } }: Tuning): string[] {
+function doubtText(challenger: Candidate | undefined, { tried }: Tuning): string[] {
   if (challenger?.gain === undefined || !isUsable(challenger)) return [];
-  const [least, most] = challenger.gain.ciPercent;
-  if (least > 0) return ["a gain below 5 % does not count"];
-  if (noise === undefined || 1 + most / 100 < FOUND_FROM) return [];
+  const { noise, candidates } = tried;
+  const others = candidates.filter((each) => each.engine !== challenger.engine && isUsable(each));
+  const mayGain = [challenger, ...others].some(({ gain }) => {
+    return gain !== undefined && 1 + gain.ciPercent[1] / 100 >= FOUND_FROM;
+  });
+  if (noise === undefined || !mayGain) {
+    return challenger.gain.ciPercent[0] > 0 ? ["a gain below 5 % does not count"] : [];
+  }
   const differ = `starts differed by ${Math.round(100 * noise.deviation)} % here`;
   return [`${differ}: to find a gain of 15 % takes --seconds ${noise.secondsNeeded}`];
 }
@@ -96,7 +103,7 @@ function whyOut({ failure, misses = [] }: Candidate): string {
 export function tuningCells(tuning: Tuning): [answer: string, sure: string] {
   const { verdict } = tuning;
   const challenger = challengerOf(tuning);
-  if (verdict === "failed" || verdict === "not-proved") return ["none", verdict.replace("-", " ")];
+  if (verdict !== "better" && verdict !== "as-good") return ["none", verdict.replace("-", " ")];
   if (challenger === undefined) return [defaultsName(tuning), "no profile is left"];
   const [name, gain] = [challenger.profiles.join(" + "), gainText(challenger)];
   return verdict === "better" ? [name, gain] : [defaultsName(tuning), `${name}: ${gain}`];

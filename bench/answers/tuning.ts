@@ -78,8 +78,11 @@ interface Noise {
 }
 
 export interface Tuning {
-  /** `not-proved` follows an interrupt, and `failed` means that the defaults have no figures. */
-  readonly verdict: "better" | "as-good" | "not-proved" | "failed";
+  /**
+   * `not-proved` follows an interrupt. `failed`: the defaults have no figures; `not-compared`: no
+   * profile has any.
+   */
+  readonly verdict: "better" | "as-good" | "not-proved" | "failed" | "not-compared";
   readonly tried: Round;
   /** The defaults and one challenger; absent if no profile came near, or after an interrupt. */
   readonly proof?: Round;
@@ -99,9 +102,10 @@ export async function tune(trial: Trial): Promise<Tuning | undefined> {
   if (tried === undefined) return undefined;
   if (signal.aborted) return { verdict: "not-proved", tried };
   if (tried.candidates[0]!.failure !== undefined) return { verdict: "failed", tried };
+  if (tried.noise === undefined) return { verdict: "not-compared", tried };
   const winners = winnersOf(tried.candidates, profiles);
   if (winners.length === 0) return { verdict: "as-good", tried };
-  const sought = { ratio: FOUND_FROM, deviation: tried.noise!.deviation, error: ERROR };
+  const sought = { ratio: FOUND_FROM, deviation: tried.noise.deviation, error: ERROR };
   const startsMin = startsToFind(sought, PROOF_STARTS_MIN, PROOF_STARTS_MAX);
   const again = { seconds: seconds - plan.seconds, startsMin };
   const prove = (chosen: readonly Candidate[]) => {

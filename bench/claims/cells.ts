@@ -103,7 +103,8 @@ export function settingOf(
   cells: readonly Cell[],
 ): string | { readonly wrong: string } {
   const names = [...new Set(cells.flatMap(({ settings }) => [...settings.keys()]))];
-  const wanted = IN_RESULTS[given] ?? given;
+  // The lists of `choose` have the names of its flags.
+  const wanted = names.includes(given) ? given : (IN_RESULTS[given] ?? given);
   if (names.includes(wanted)) return wanted;
   // Engines have settings of their own: lsm.tiered.
   const [one, ...others] = names.filter((name) => name.endsWith(`.${wanted}`));

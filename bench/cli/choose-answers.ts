@@ -117,16 +117,24 @@ function workloadsOf({ asked, choice, rows, tuning }: Answered) {
 function answerOfTrials(answers: readonly Answered[]): ResultFacts["answer"] {
   const [{ asked, tuning }] = answers as readonly [Answered];
   const others = profileLines(tuning!);
+  const better = answers.filter((each) => each.tuning!.verdict === "better");
+  const proved = better.map((each) => workloadsOf(each)[0]!.name);
   if (answers.length === 1) {
     return {
       text: tuningAnswer(tuning!),
       about: asked.scale ? [scaleText(asked.scale)] : [],
       others,
+      proved,
     };
   }
   const about = answers.map((each) => {
     const scaled = each.asked.scale === undefined ? "" : ` ${scaleText(each.asked.scale)}`;
     return `${nameOf(each.asked)}: ${tuningAnswer(each.tuning!)}${scaled}`;
   });
-  return { text: `The settings of ${asked.engines[0]!.engine} for each question:`, about, others };
+  return {
+    text: `The settings of ${asked.engines[0]!.engine} for each question:`,
+    about,
+    others,
+    proved,
+  };
 }

@@ -121,6 +121,7 @@ export async function answerTrial(
 
 function exitOf(tuning: Tuning): Exit {
   if (tuning.verdict === "failed") return Exit.failed;
+  if (tuning.verdict === "not-compared") return Exit.cannotTell;
   const chosen = chosenOf(tuning);
   if (chosen.misses !== undefined) return Exit.bad;
   return isOpen(chosen) ? Exit.cannotTell : Exit.ok;

@@ -3,7 +3,6 @@
 // A result says most things twice: a rate follows from a count and a time, a percentile from a
 // histogram, a verdict from the rows. Whoever changes one of them leaves the other behind.
 
-import type { Choice } from "../../reports/choice.ts";
 import type { JudgedClaim } from "../../reports/claims.ts";
 import { formatDigits } from "../../reports/format.ts";
 import { comparisonSets, conditionsKey, conditionsOf, subjectsOf } from "../../reports/groups.ts";
@@ -11,7 +10,9 @@ import { decodeHistogram, rowClock, rowHistogram } from "../../reports/latencies
 import type { Publisher } from "../../reports/published.ts";
 import type { Latency, Result, Row } from "../../reports/result.ts";
 import { RANKING_RUNS_MIN } from "../../reports/verdict.ts";
+import { sum } from "../agents/merge-generators.ts";
 import { judgeStored } from "../plan/claims.ts";
+import { choiceContradictions } from "./choice-soundness.ts";
 
 /** Published figures have five digits. */
 const ROUNDING = 1e-3;
@@ -23,6 +24,8 @@ function differs(told: number, expected: number, share = ROUNDING): boolean {
 /** Reasons to refuse a result, each a sentence. Throws ReportError for a damaged histogram. */
 export function contradictionsOf(result: Result): string[] {
   const { rows, choices = {}, startedAt, finishedAt } = result;
+  if (result.kind === "sim")
+    return ["it is a test of guarantees by `sim`, which measures no store"];
   const ofRows = rows.flatMap((row) => {
     return rowContradictions(row).map((text) => `${nameOf(row)}: ${text}`);
   });
@@ -31,6 +34,7 @@ export function contradictionsOf(result: Result): string[] {
     ...(isInOrder ? [] : [`it cannot have begun at ${startedAt} and ended at ${finishedAt}`]),
     ...(rows.length === 0 ? ["it has no rows: nothing was measured"] : []),
     ...ofRows,
+    ...oddRows(result),
     ...unequalSettings(result),
     ...Object.entries(choices).flatMap(([name, choice]) =>
       choiceContradictions(name, choice, rows),
@@ -44,7 +48,7 @@ function nameOf({ engine, benchmark, run }: Row): string {
 }
 
 function rowContradictions(row: Row): string[] {
-  const { operations, succeeded, errors, elapsedNs, opsPerSec, settled, latencyNs } = row;
+  const { operations, succeeded, errors, elapsedNs, opsPerSec, settled, stats } = row;
   const found: string[] = [];
   if (errors > operations) found.push(`it has ${errors} errors in ${operations} operations`);
   else if (succeeded !== undefined && succeeded !== operations - errors) {
@@ -60,33 +64,52 @@ function rowContradictions(row: Row): string[] {
   };
   checkRate("opsPerSec", opsPerSec, elapsedNs);
   if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, elapsedNs + settled.ms * 1e6);
-  if (latencyNs !== undefined) {
-    const hasHistograms = errors === 0 || row.latencyHistogram !== undefined;
-    const recorded = hasHistograms ? rowHistogram(row, rowClock(row))?.summary() : undefined;
-    found.push(...latencyContradictions("latencyNs", latencyNs, recorded));
-  }
-  for (const each of row.perOperation) {
-    const { operation, count, returns } = each;
-    const returned = Object.values(returns).reduce((sum, one) => sum + one, 0);
-    if (returned > 0 && returned < count) {
-      found.push(`${operation} has ${count} operations, and ${returned} outcomes`);
+  const { writeAmplification: told, userBytesWritten: put, bytesWritten } = stats;
+  if (typeof told === "number" && typeof put === "number" && bytesWritten instanceof Object) {
+    const expected = sum(Object.values(bytesWritten)) / put;
+    if (differs(told, expected)) {
+      found.push(`writeAmplification is ${told}, but ${formatDigits(expected)} by its bytes`);
     }
-    for (const clock of ["service", "response"] as const) {
+  }
+  return [...found, ...totalContradictions(row), ...operationContradictions(row)];
+}
+
+function totalContradictions(row: Row): string[] {
+  const { latencyNs, latencyHistogram, errors, perOperation } = row;
+  if (latencyNs === undefined) return [];
+  // The total has whole read-modify-writes, and the histograms of operations have their parts.
+  const hasParts = perOperation.some(({ operation }) => operation === "READ-MODIFY-WRITE");
+  const isRecorded = latencyHistogram !== undefined || (errors === 0 && !hasParts);
+  const recorded = isRecorded ? rowHistogram(row, rowClock(row))?.summary() : undefined;
+  return latencyContradictions("latencyNs", latencyNs, recorded);
+}
+
+function operationContradictions(row: Row): string[] {
+  return row.perOperation.flatMap((each) => {
+    const { operation, count, returns } = each;
+    const returned = sum(Object.values(returns));
+    const isCounted = returned === 0 || returned === count || row.errors > 0;
+    const ofClocks = (["service", "response"] as const).flatMap((clock) => {
       const [told, encoded] = [each[clock], each[`${clock}Histogram`]];
       const name = `${operation} ${clock}`;
-      const histogram = encoded && decodeHistogram(encoded, `${nameOf(row)}, ${name}`);
-      if (told)
-        found.push(
-          ...latencyContradictions(name, told, histogram ? histogram.summary() : undefined),
-        );
-    }
-  }
-  return found;
+      if (told === undefined) return [];
+      if (encoded === undefined) return latencyContradictions(name, told);
+      const recorded = decodeHistogram(encoded, `${nameOf(row)}, ${name}`).summary();
+      return latencyContradictions(name, told, recorded);
+    });
+    const wrong = `${operation} has ${count} operations, and ${returned} outcomes`;
+    return isCounted ? ofClocks : [wrong, ...ofClocks];
+  });
 }
 
 const PERCENTILES = ["p50", "p95", "p99", "p999", "max"] as const;
 
 function latencyContradictions(name: string, told: Latency, recorded?: Latency): string[] {
+  if (recorded !== undefined && differs(told.mean, recorded.mean, 0.01)) {
+    return [
+      `${name} mean is ${told.mean} ns, but ${Math.round(recorded.mean)} ns in its histogram`,
+    ];
+  }
   return PERCENTILES.flatMap((figure, i) => {
     const [value, next] = [told[figure], PERCENTILES[i + 1]];
     if (recorded !== undefined && differs(value, recorded[figure], 0.01)) {
@@ -120,36 +143,30 @@ function unequalSettings({ rows, choices = {}, config }: Result): string[] {
     return [`unequal settings: ${nameOf(odd)} has ${has}, and ${nameOf(first!)} ${other}`];
   });
   const { durability } = config;
-  const odd = rows.find((row) => row.durability !== durability && !row.cluster && !row.target);
+  // `fillsync` is the benchmark that syncs each write, at any level.
+  const asked = rows.filter((row) => !row.cluster && !row.target && row.benchmark !== "fillsync");
+  const odd = asked.find((row) => row.durability !== durability);
   if (typeof durability !== "string" || odd === undefined) return unequal;
-  return [
-    ...unequal,
-    `${nameOf(odd)} has durability ${odd.durability}, not ${durability} as asked`,
-  ];
+  const wrong = `${nameOf(odd)} has durability ${odd.durability}, not ${durability} as asked`;
+  return [...unequal, wrong];
 }
 
-function choiceContradictions(name: string, choice: Choice, rows: readonly Row[]): string[] {
-  const rates = new Map<string, number>();
-  const found = choice.rows.flatMap(({ engine, opsPerSec }) => {
-    if (opsPerSec === undefined) return [];
-    const own = rows.filter(
-      (row) => row.benchmark === name && row.engine === engine && !row.cluster,
-    );
-    const logs = own.map((row) => Math.log(row.settled?.opsPerSec ?? row.opsPerSec));
-    const rate = Math.exp(logs.reduce((sum, each) => sum + each, 0) / logs.length);
-    rates.set(engine, rate);
-    if (own.length !== choice.starts) {
-      return [`${engine} has ${own.length} rows of ${choice.starts} starts`];
-    }
-    const what = `${engine} has ${opsPerSec} operations a second`;
-    return differs(opsPerSec, rate) ? [`${what}, but ${Math.round(rate)} by its rows`] : [];
+/** Rows that stand twice, and one that has lost a count which the others have. */
+function oddRows({ rows }: Result): string[] {
+  const same = Map.groupBy(rows, (row) => {
+    const { engine, run, cluster, factors, engineSettings } = row;
+    return JSON.stringify([engine, run, conditionsKey(row), cluster, factors, engineSettings]);
   });
-  for (const { faster, slower, ratio } of found.length > 0 ? [] : choice.pairs) {
-    const expected = rates.get(faster)! / rates.get(slower)!;
-    if (!differs(ratio, expected)) continue;
-    found.push(`${faster} is ${ratio} times ${slower}, but ${formatDigits(expected)} by the rows`);
-  }
-  return found.map((text) => `the answer for ${name}: ${text}`);
+  const twice = [...same.values()].flatMap(([first, second]) => {
+    return second !== undefined && first!.opsPerSec === second.opsPerSec && second.operations > 0
+      ? [`${nameOf(second)} stands twice`]
+      : [];
+  });
+  const uncounted = rows.filter(({ engine, succeeded, failure }) => {
+    const hasOthers = rows.some((row) => row.engine === engine && row.succeeded !== undefined);
+    return succeeded === undefined && failure === undefined && hasOthers;
+  });
+  return [...twice, ...uncounted.map((row) => `${nameOf(row)} does not say how many succeeded`)];
 }
 
 function claimContradictions({ claims = [], rows }: Result): string[] {
@@ -165,7 +182,8 @@ function claimContradiction(told: JudgedClaim, again: JudgedClaim): string | und
   if (told.measured !== undefined && differs(told.measured, again.measured, 0.01)) {
     return `has measured ${told.measured}, but its rows give ${formatDigits(again.measured)}`;
   }
-  if (told.verdict === "undecided" || told.verdict === again.verdict) return undefined;
+  const isModest = told.verdict === "undecided" && again.verdict === "holds";
+  if (isModest || told.verdict === again.verdict) return undefined;
   return `${told.verdict}, but by its rows the verdict is: ${again.verdict}`;
 }
 
@@ -177,12 +195,15 @@ export function gapsOf(result: Result, publisher: Publisher | undefined): string
     groups.some(({ rows }) => rows.length < RANKING_RUNS_MIN),
   );
   const alone = sets.filter(({ groups }) => groups.length === 1);
+  const given = [experiment?.claims ?? []].flat().map((each) => Object(each).claim ?? each);
+  const unjudged = given.filter((text) => !result.claims?.some(({ claim }) => claim === text));
   const titlesOf = (some: typeof sets) => {
     return some.length === sets.length ? "" : ` in ${some.map(({ title }) => title).join("; ")}`;
   };
   const gaps: readonly (readonly [boolean, string])[] = [
     [publisher !== undefined && !publisher.by, "who measured it: publish it with --by NAME"],
     [experiment === undefined, "its experiment, so nobody can repeat it: measure it again"],
+    [unjudged.length > 0, `the verdict of the claim "${unjudged[0]}": run the experiment again`],
     [partial, "the end of its runs, which were interrupted: let them finish"],
     [few.length > 0, `${RANKING_RUNS_MIN} runs of each store${titlesOf(few)}: give --repeat`],
     [alone.length > 0, `a second store at equal settings${titlesOf(alone)}: add one`],

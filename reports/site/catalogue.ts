@@ -107,7 +107,7 @@ export function compareVersions(left: StoreStanding, right: StoreStanding): numb
  * not hide who led.
  */
 export function answersOf(entries: readonly Entry[]): Entry[] {
-  const standing = entries.filter((each) => stands(each) && !each.standing.isPreliminary);
+  const standing = entries.filter(stands);
   const ranked = standing.filter((entry) => entry.standing.leaders.length > 0);
   const shown: Entry[] = [];
   for (const entry of ranked) {

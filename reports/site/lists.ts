@@ -27,9 +27,11 @@ export function listPages(
   );
   const isOld = oldVersions(entries);
   const shown = new Set([...questions.values()].flatMap(answersOf).map(({ standing }) => standing));
-  const rows = entries.flatMap((each) =>
-    shown.has(each.standing) ? [answerRow(each, isOld)] : [],
-  );
+  const rows = entries
+    .filter(({ standing }) => shown.has(standing))
+    // Lines without a leader come last.
+    .sort((a, b) => Math.sign(b.standing.leaders.length) - Math.sign(a.standing.leaders.length))
+    .map((entry) => answerRow(entry, isOld));
   let bytes = 0;
   const first = rows.filter(({ text }) => {
     bytes += Buffer.byteLength(text);
@@ -113,6 +115,7 @@ durability and cache. A store that works at another durability has it behind its
 <li>A lead is said of one machine. Results of other machines are other lines.</li>
 <li>"Sure" means a lead of at least 5 % that equal stores show in at most 1 of 100 measurements.
 "All runs ahead" means that each of at least three runs beat every run of the next store.</li>
+<li>A figure is the median of its runs, or their geometric mean if choose has measured it.</li>
 <li>Rates include the compactions that writes left behind, if that is known of all stores.</li>
 <li>A version is old, and grey, once a newer one of the store has been measured.</li></ul></section>
 <section><h2>Why you may believe it</h2><ul>

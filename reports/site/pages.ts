@@ -101,7 +101,7 @@ function standingTable(
 ${hasP99 ? html`<td>${formatNanoseconds(p99Ns)}</td>` : ""}</tr>\n`;
   });
   return html`<div class="scroll" tabindex="0"><table class="standing"><thead><tr><th>Store</th>
-<td class="bars"></td><th class="n">${isLatency ? "Response p99" : "Operations/s"}, median</th>
+<td class="bars"></td><th class="n">${isLatency ? "Response p99" : "Operations/s"}</th>
 ${hasP99 ? html`<th class="n">p99</th>` : ""}</tr></thead><tbody>${rows}</tbody></table></div>`;
 }
 

@@ -20,7 +20,7 @@ import {
   subjectsOf,
 } from "../groups.ts";
 import { addressOf, digestOf, type Published } from "../published.ts";
-import type { Environment, Result } from "../result.ts";
+import type { Environment, Result, Row } from "../result.ts";
 import { rankingFigure, setVerdict } from "../verdict.ts";
 
 export interface StoreStanding extends Spread {
@@ -51,8 +51,6 @@ export interface Standing {
   readonly sure: string;
   /** The verdict in sentences. */
   readonly text: string;
-  /** Whether it only led to another standing of its result, and is no answer by itself. */
-  readonly isPreliminary?: true;
 }
 
 export interface Summary {
@@ -107,7 +105,15 @@ function standingOf(result: Result, set: ComparisonSet): Standing {
   const isChosen = choice?.rows.every(({ engine, failure }) => {
     return failure !== undefined || groups.some(({ subject }) => subject.engine === engine);
   });
-  const stores = groups.flatMap((group) => storeOf(set, group, environment));
+  const stores = groups.flatMap((group) => {
+    // A choice ranks by the geometric mean.
+    const chosen = isChosen
+      ? choice!.rows.find(({ engine }) => engine === group.subject.engine)
+      : undefined;
+    return storeOf(set, group, environment).map((store) => {
+      return { ...store, median: chosen?.opsPerSec ?? store.median };
+    });
+  });
   const traffic = typeof config.traffic === "string" ? config.traffic : undefined;
   return {
     question: digestOf(key).slice(0, 12),
@@ -115,13 +121,19 @@ function standingOf(result: Result, set: ComparisonSet): Standing {
       set.benchmark === "mix"
         ? (traffic ?? "mix")
         : [traffic ?? [], set.benchmark].flat().join(": "),
-    size: formatBytes(Number(config.dataBytes) || row.records * row.valueBytes),
+    size: formatBytes(sizeOf(row, Number(config.dataBytes))),
     durability: row.durability,
     conditions: set.conditions.replace(/^durability \w+ · /, ""),
     isLatency: set.open,
     stores: stores.sort((a, b) => (set.open ? a.median - b.median : b.median - a.median)),
     ...(isChosen ? leadOfChoice(result, set, choice!) : leadOfSet(set)),
   };
+}
+
+/** That of the values; with their keys, as it was asked for, where the rows bear that out. */
+function sizeOf({ records, valueBytes }: Row, askedBytes: number): number {
+  const bytes = records * valueBytes;
+  return askedBytes >= bytes && askedBytes <= 2 * bytes ? askedBytes : bytes;
 }
 
 function storeOf(set: ComparisonSet, group: Group, environment: Environment): StoreStanding[] {
@@ -145,21 +157,21 @@ function versionOf({ engineVersion }: Group, { ringbench, gitCommit }: Environme
   return isOurs ? `${engineVersion}+${gitCommit.slice(0, 7)}` : engineVersion;
 }
 
-type Lead = Pick<Standing, "leaders" | "sure" | "text" | "isPreliminary">;
+type Lead = Pick<Standing, "leaders" | "sure" | "text">;
 
 function leadOfChoice({ answer: told }: Result, set: ComparisonSet, choice: Choice): Lead {
   const { answer, rows, pairs } = choice;
   const [best] = answer.engines;
-  if (told !== undefined && set.benchmark.endsWith("profiles")) {
-    const text = "Of profiles, only a proof names the best.";
-    return { leaders: [], sure: "not ranked", text, isPreliminary: true };
+  if (told?.proved?.includes(set.benchmark) === false) {
+    const text = "Among settings, only a proof that they have passed names the best.";
+    return { leaders: [], sure: "not ranked", text };
   }
   if (best === undefined || rows.length === 1) {
     return { leaders: [], sure: "not ranked", text: answer.text };
   }
   const rivals = rivalsOf(choice, best);
   const leaders = [...answer.engines, ...rivals].map((name) => labelOf(name, rows));
-  const { text } = told ?? answer;
+  const { text } = answer;
   if (rivals.length > 0) return { leaders, sure: "too close to tell", text };
   if (leaders.length > 1) return { leaders, sure: "equally fast", text };
   const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);

@@ -234,6 +234,12 @@ test("where the defaults break a limit, a slower profile that keeps it is the an
   expect(tuningAnswer(tuning)).toMatch(/^Take e a=true\..* The defaults do not keep disk < 2 kB\./);
 });
 
+test("without a profile that has figures, there is no answer", async () => {
+  const behave = ({ a }: Settings) => (a ? { failure: "it does not open" } : {});
+  const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave });
+  expect(tuningAnswer(tuning)).toBe("No answer: no profile could be measured beside the defaults.");
+});
+
 test("defaults that fail leave nothing to compare with", async () => {
   const behave = ({ a }: Settings) => (a ? {} : { failure: "out of memory" });
   const { tuning } = await trialIn({ profiles: EIGHT, behave });

@@ -58,6 +58,8 @@ test("a bad default is found; the answer has flags, a report, and a file that ru
     answer.text,
     ["proof", "profiles"],
   ]);
+  expect(result.answer!.proved).toEqual(["proof"]);
+  expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
   const engines = [`${engine} slow=false`, engine];
   expect(parse(fs.readFileSync(answer.file, "utf8"))).toEqual({
     choose: { reads: "100%", data: "100kB", seconds: 1, engines },

@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { parse } from "yaml";
+import { cellsOf, settingOf } from "../../../bench/claims/cells.ts";
 import { choiceSchema } from "../../../reports/choice.ts";
 import { parseResult } from "../../../reports/result.ts";
 import { expectAsRecorded } from "../../promises/plans.ts";
@@ -59,6 +60,8 @@ test("several values have an answer each, in the document and in the report", as
     kept.rows.map(({ benchmark, valueBytes }) => `${benchmark}: ${valueBytes}`),
   );
   expect([...sizes]).toEqual(["value 100: 100", "value 1KiB: 1024"]);
+  // A repetition names the answers by their flags.
+  expect(settingOf("value", cellsOf(kept.rows))).toBe("value");
 });
 
 test("Ctrl-C while loading ends it at once, and leaves nothing behind", async () => {

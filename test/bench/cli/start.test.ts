@@ -55,6 +55,7 @@ test("start: A to F in that order, however they ran, then every R and W", async 
     const tables = [...ran.out.matchAll(/^workload(.): memory did /gm)].map(([, letter]) => letter);
     expect(tables).toEqual(letters);
     // The engine null measures the harness, and is no choice.
+    expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
     expect(page).toContain("Only memory was measured.");
     expect(config.benchmarks).toEqual(letters.map((letter) => `workload${letter}`));

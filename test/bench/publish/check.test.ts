@@ -2,6 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { check } from "../../../bench/publish/check.ts";
+import type { Choice, OrderedPair } from "../../../reports/choice.ts";
 import { parsePublished } from "../../../reports/published.ts";
 import type { Result, Row } from "../../../reports/result.ts";
 import { repeatFirstStarts } from "../../support/repeated-starts.ts";
@@ -29,6 +30,43 @@ const CHOICE = {
   starts: 3,
 };
 
+const WRITTEN = { userBytesWritten: 100, bytesWritten: { log: 200, table: 100 } };
+const PAIR: OrderedPair = { faster: "lsm", slower: "lmdb", ratio: 2, ciPercent: [90, 110] };
+
+/** A result of `choose` that is sound but for these fields. */
+function chosen(over: Partial<Choice>): Result {
+  const rows = Object.entries({ lsm: 200_018, lmdb: 100_009 }).map(([engine, opsPerSec]) => {
+    return { engine, opsPerSec };
+  });
+  const choice = {
+    ...CHOICE,
+    answer: { engines: ["lsm"], text: "" },
+    rows,
+    pairs: [PAIR],
+    ...over,
+  };
+  return { ...SOUND, choices: { workloada: choice } };
+}
+
+test("a sound choice is accepted; of settings only a proved one has a leader", async () => {
+  const site = new TestSite(newDir());
+  await site.add({ day: 1, over: { choices: chosen({}).choices } });
+  expect(site.text("index.html")).toContain("lsm ahead of lmdb sure: 2.00 x lmdb (1.90 to 2.10)");
+  const answer = { text: "The defaults are as good.", about: [], others: [], proved: [] };
+  await site.add({ day: 2, cpuModel: "Other", over: { choices: chosen({}).choices, answer } });
+  expect(site.text("index.html")).toMatch(/Slow CPU.* sure: .*Other.* not ranked/);
+});
+
+test.each([
+  ["db_bench", "fillsync"],
+  ["ycsb", "workloadf"],
+])("real rows of %s %s are sound", async (suite, benchmark) => {
+  const dir = newDir();
+  const words = ["--suite", suite, "--benchmarks", benchmark, "--records", "2000"];
+  await cli("engines", "--engines", "hashlog", ...words, "--out", dir);
+  expect(await cli("publish", "--check", dir)).toMatchObject({ exit: 0 });
+});
+
 test.each<[string, unknown]>([
   ["lsm, workloada, run 2: opsPerSec is 250000, but", withRow(() => ({ opsPerSec: 250_000 }))],
   ["settled.opsPerSec is", withRow(({ opsPerSec }) => ({ settled: { ms: 500, opsPerSec } }))],
@@ -42,6 +80,17 @@ test.each<[string, unknown]>([
     "the answer for workloada: lmdb has 300000",
     { ...SOUND, choices: { workloada: { ...CHOICE, rows: [{ engine: "lmdb", opsPerSec: 3e5 }] } } },
   ],
+  ["it is lmdb, but lsm by its rows", chosen({ answer: { engines: ["lmdb"], text: "" } })],
+  ["is surer than its rows allow", chosen({ pairs: [{ ...PAIR, ciPercent: [101, 102] }] })],
+  ["that lmdb is faster", chosen({ pairs: [{ ...PAIR, faster: "lmdb", slower: "lsm" }] })],
+  ["are equally fast", chosen({ pairs: [], equal: [["lsm", "lmdb"]] })],
+  ["it has 0 of the 1 pairs", chosen({ pairs: [] })],
+  ["mean is 9 ns", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, mean: 9 } }))],
+  ["by its bytes", withRow(() => ({ stats: { ...WRITTEN, writeAmplification: 2 } }))],
+  ["how many succeeded", withRow(() => ({ succeeded: undefined }))],
+  ["stands twice", { ...SOUND, rows: [...SOUND.rows, SOUND.rows[0]] }],
+  ["undecided, but by its rows", { ...SOUND, claims: [{ ...CLAIM, verdict: "undecided" }] }],
+  ["measures no store", { ...SOUND, kind: "sim" }],
   ["it has schemaVersion 7", { ...SOUND, schemaVersion: 7 }],
   ["rows[1].run", withRow(() => ({ run: 0 }))],
   ["it has no rows", { ...SOUND, rows: [] }],
