@@ -82,7 +82,10 @@ const SLOWDOWN = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1
 
 const isInstalled = process.env.RINGBENCH_INSTALL === "1";
 
-describe.skipIf(!isInstalled)("starter projects from the tarball (RINGBENCH_INSTALL)", () => {
+/** Each installs three times, beside all other tests. */
+const LONG = { timeout: 1_800_000 };
+
+describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", LONG, () => {
   beforeAll(async () => {
     room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
     // A copy is packed, since other tests build in the checkout at the same time.

@@ -70,7 +70,7 @@ export interface Round {
   readonly noise?: Noise;
 }
 
-interface Noise {
+export interface Noise {
   /** How far the starts of a store differ, as `deviationOf` has it. */
   readonly deviation: number;
   /** The time of a trial that finds a gain of `FOUND_FROM` in spite of that. */
