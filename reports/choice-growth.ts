@@ -48,6 +48,10 @@ interface GrowthTable {
   readonly note: string;
 }
 
+function usedCache({ cacheBytes, dataBytes }: Scale["asked"]): number {
+  return Math.min(cacheBytes, dataBytes);
+}
+
 /** What each GiB more adds; of a scaled answer, the figures at the size that was asked for. */
 export function growthTable({ growth, scale, rows }: Choice): GrowthTable | undefined {
   if (growth === undefined) return undefined;
@@ -59,7 +63,7 @@ export function growthTable({ growth, scale, rows }: Choice): GrowthTable | unde
       const slope = perGiB[name];
       if (slope === undefined) return ABSENT;
       if (scale === undefined) return slope === 0 ? "no more" : `+${format(slope)}`;
-      const moreCache = scale.asked.cacheBytes - scale.measured.cacheBytes;
+      const moreCache = usedCache(scale.asked) - usedCache(scale.measured);
       const measured = (row?.[name] ?? 0) + (name === "peakMemoryBytes" ? moreCache : 0);
       return format(measured + (slope * moreBytes) / GIB);
     });
@@ -67,8 +71,9 @@ export function growthTable({ growth, scale, rows }: Choice): GrowthTable | unde
   });
   const title = scale ? `Projected to ${formatBytes(scale.asked.dataBytes)}` : "Each GiB more";
   const sizes = `${formatBytes(fromDataBytes)} and ${formatBytes(toDataBytes)}`;
+  const cache = scale === undefined ? "" : " The larger cache is added to the memory.";
   return {
     cells: [[title, ...FIGURES.map((each) => each.title)], ...lines],
-    note: `Rough: a straight line through ${sizes} of data, with the same cache.`,
+    note: `Rough: a straight line through ${sizes} of data, with the same cache.${cache}`,
   };
 }

@@ -51,7 +51,7 @@ export function tuningAnswer(tuning: Tuning): string {
   const anew = proof === undefined ? nearest : "loaded anew, ";
   const sentences =
     verdict === "better"
-      ? [`take ${challenger!.engine}`, anew + lead, ...missed, ...costText(challenger!, defaults)]
+      ? [`take ${challenger!.engine}`, ...missed, anew + lead, ...costText(challenger!, defaults)]
       : [missed[0] ?? `${theirs} are as good`, anew + lead, ...doubtText(challenger, tuning)];
   return sentences.map(sentenceOf).join(" ");
 }

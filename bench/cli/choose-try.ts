@@ -48,9 +48,15 @@ export async function profilesOf(
   throw new UsageError(`--try: ${why}: name at most ${PROFILES_MAX} with --profiles`);
 }
 
+/** A shorter start measures how code and caches warm up, in which profiles hardly differ. */
+const START_SECONDS_MIN = 1;
+
 export function shapeOfTrial({ traffic, seconds, profiles = [] }: Prepared) {
   const starts = STARTS_MIN * (1 + profiles.length);
-  return shapeOf(traffic.isWriting, (PROFILES_SHARE * seconds) / starts);
+  return shapeOf(
+    traffic.isWriting,
+    Math.max(START_SECONDS_MIN, (PROFILES_SHARE * seconds) / starts),
+  );
 }
 
 /** The syncs and compactions at the end of a start that writes take about this. */

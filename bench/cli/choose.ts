@@ -282,8 +282,8 @@ function planText(asked: readonly Prepared[], loaded: number): string {
   });
 }
 
-function hasGrowth({ hasGrowth, dataBytes }: Prepared): boolean {
-  return hasGrowth ?? dataBytes >= GROWTH_DATA_BYTES_MIN;
+function hasGrowth({ hasGrowth, dataBytes, scale }: Prepared): boolean {
+  return hasGrowth ?? (scale !== undefined || dataBytes >= GROWTH_DATA_BYTES_MIN);
 }
 
 type Options = Omit<SideBySideOptions, "dir">;

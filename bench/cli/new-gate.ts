@@ -64,13 +64,18 @@ export function gateStarter(dir: string, flags: GateStarterFlags, tarball: Tarba
       content: starterText("gate-workflow.yml"),
     },
   ];
+  const untilEdited = isOwn
+    ? []
+    : [`The gate measures a Map until you call your store in ${ADAPTER}.`];
   return {
     home: HOME,
-    files: withReadme(files, HOME, (list) => starterText("gate-readme.txt", { files: list })),
+    files: withReadme(files, HOME, (list) =>
+      starterText("gate-readme.txt", { files: [list, ...untilEdited].join("\n\n") }),
+    ),
     // The gate knows by git that an adapter is new.
     steps: ["npm install", `git add . ../${WORKFLOW}`, "npm run gate"],
     notes: [
-      ...(isOwn ? [] : [`The gate measures a Map until you call your store in ${ADAPTER}.`]),
+      ...untilEdited,
       "Commit these files with the package-lock.json that `npm install` writes.",
     ],
   };

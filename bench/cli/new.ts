@@ -14,6 +14,7 @@ import { ringbenchVersion } from "../package-info.ts";
 import { oneOf, UsageError } from "../usage.ts";
 import type { CliContext } from "./context.ts";
 import { checkFolder } from "./files.ts";
+import { Interrupt } from "./interrupt.ts";
 import { engineStarter } from "./new-engine.ts";
 import { type GateStarterFlags, gateStarter } from "./new-gate.ts";
 import { fileList, MODULE_TYPES, type ModuleType, type Starter } from "./new-starter.ts";
@@ -74,7 +75,14 @@ function create(
   // Packing takes seconds, so mistakes are looked for before, with an empty tarball.
   checkAbsent(dir, plan({ version: ringbenchVersion(), bytes: Buffer.alloc(0) }));
   if (from === undefined) context.warn("packing ringbench for the project");
-  const starter = plan(packRingbench(from));
+  // Ctrl-C then ends the program that packs, and this one stays to remove their folder.
+  const interrupt = new Interrupt(context);
+  let starter: Starter;
+  try {
+    starter = plan(packRingbench(from));
+  } finally {
+    interrupt.close();
+  }
   checkAbsent(dir, starter);
   writeAll(dir, starter);
   const home = path.join(dir, starter.home);

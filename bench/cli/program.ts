@@ -244,7 +244,7 @@ const COMMON: Readonly<Record<string, readonly string[]>> = {
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
     ...["--clients", "--durability", "--like", "--trace", "--need", "--engines", "--seconds"],
-    ...["--save", "--out", "--json"],
+    ...["--try", "--save", "--out", "--json"],
   ],
   engines: [
     ...["--engines", "--suite", "--benchmarks", "--records", "--value", "--durability"],

@@ -7,7 +7,14 @@ import { formatBytes } from "../../reports/format.ts";
 import { oneLine } from "../../reports/plain-text.ts";
 import { addressOf, PUBLISHED_BYTES_WANTED, publishedText } from "../../reports/published.ts";
 import { resultPath } from "../../reports/site/frame.ts";
-import { type Checked, check, isSameRun, problemsOf, readContribution } from "../publish/check.ts";
+import {
+  type Checked,
+  check,
+  checkNotices,
+  isSameRun,
+  problemsOf,
+  readContribution,
+} from "../publish/check.ts";
 import { Site, unsound } from "../publish/site.ts";
 import { gapsOf } from "../publish/soundness.ts";
 import { Exit, oneOf, parseList, UsageError } from "../usage.ts";
@@ -87,11 +94,10 @@ const PROBLEMS_MAX = 10;
 
 function checkAll(context: CliContext, given: readonly string[], flags: PublishFlags): Exit {
   const site = flags.to === undefined ? undefined : existingSite(flags.to);
-  site?.notices();
-  // A pull request may bring notices too, which the line above has checked.
+  // A pull request may bring notices too, which are checked all together.
   const named = given.filter((file) => site === undefined || !file.endsWith(".notice.json"));
   const files = given.length > 0 ? named : site!.addresses().map((each) => site!.fileOf(each));
-  const results = files.map((file) => check(file, site));
+  const results = [...files.map((file) => check(file, site)), ...checkNotices(site)];
   const lines = results.flatMap(checkedLines).map((line) => `${oneLine(line)}\n`);
   context.out(flags.json ? `${JSON.stringify({ results })}\n` : lines.join(""));
   return results.every(({ isSound }) => isSound) ? Exit.ok : Exit.bad;
@@ -124,6 +130,10 @@ function publish(context: CliContext, files: readonly string[], flags: PublishFl
   // Nothing is written before everything is accepted.
   const added = accept(context, files, site, flags);
   const noticed = taken === undefined ? undefined : noticeTarget(site, taken, added[0]);
+  const author = noticed === undefined ? undefined : site.read(noticed)!.publisher.by;
+  if (author !== undefined && author !== by) {
+    context.warn(`${noticed} is by ${author}: its page will name ${by ?? "nobody"} for this`);
+  }
   for (const { address, text } of added) if (text !== undefined) site.add(address, text);
   if (noticed !== undefined) {
     const correction = corrects === undefined ? {} : { correctedBy: added[0]!.address };
@@ -138,7 +148,12 @@ function publish(context: CliContext, files: readonly string[], flags: PublishFl
     ({ address }) => ({ address, page: path.join(to, resultPath(address)) }),
   );
   const index = path.join(to, "index.html");
-  const lines = [...pages.map(({ page }) => page), `${index}: ${count} in all`];
+  const lines = pages.map(({ address, page }, i) => {
+    const ofNotice = corrects === undefined ? "withdrawn" : "corrected";
+    const what = i === added.length ? ofNotice : "published";
+    return `${what}: address ${address}, page ${page}`;
+  });
+  lines.push(`${index} is built from ${count === 1 ? "1 result" : `${count} results`}`);
   context.out(
     `${flags.json ? JSON.stringify({ index, count, results: pages }) : lines.join("\n")}\n`,
   );
@@ -165,6 +180,9 @@ function accept(
     const problems = problemsOf(contribution, site);
     if (!isSameRun(first.result, result)) problems.push(`it is ${first.file}, with other figures`);
     if (problems.length > 0) throw unsound(file, problems);
+    if (result.partial && flags.corrects !== undefined) {
+      throw new UsageError(`--corrects needs a whole result, and ${file} was interrupted`);
+    }
     if (first !== contribution || site.read(address) !== undefined) {
       warn(`${file} is published already, as ${address}: it stays as it is`);
       return { address };
@@ -174,7 +192,7 @@ function accept(
       makerOf: made.filter((store) => storesOf(contribution).includes(store)),
       licence: site.settings.licence,
     };
-    for (const gap of gapsOf(result, publisher)) warn(`${file} lacks ${gap}`);
+    for (const gap of gapsOf(result, publisher)) warn(`${file} is accepted, but lacks ${gap}`);
     const text = contribution.publisher ? contribution.text : publishedText(result, publisher);
     const bytes = Buffer.byteLength(text);
     if (bytes > PUBLISHED_BYTES_WANTED) {

@@ -87,3 +87,15 @@ export function check(file: string, site: Site | undefined): Checked {
     return { file, isSound: false, problems: [problem], missing: [], isRepeatable: false };
   }
 }
+
+/** Nothing if the notices of the site are sound. */
+export function checkNotices(site: Site | undefined): Checked[] {
+  try {
+    site?.notices();
+    return [];
+  } catch (error) {
+    if (!(error instanceof ReportError)) throw error;
+    const [file, problems] = [site!.dir, [error.message]];
+    return [{ file, isSound: false, problems, missing: [], isRepeatable: false }];
+  }
+}

@@ -231,7 +231,7 @@ test("where the defaults break a limit, a slower profile that keeps it is the an
     ...{ profiles: EIGHT, need: "disk < 2 kB" },
     behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
   });
-  expect(tuningAnswer(tuning)).toMatch(/^Take e a=true\..* The defaults do not keep disk < 2 kB\./);
+  expect(tuningAnswer(tuning)).toMatch(/^Take e a=true\. The defaults do not keep disk < 2 kB\./);
 });
 
 test("without a profile that has figures, there is no answer", async () => {

@@ -121,6 +121,11 @@ test("a withdrawn or corrected result leaves the tables, and its address says wh
   expect(lines[0]).toMatchObject({ address: second, status: "withdrawn", opsPerSec: "198020" });
   expect(lines[11]).toMatchObject({ address: first, status: "corrected", store: "lmdb", run: "3" });
   expect((await site.run("--withdraw", first, "--reason", "x")).err).toContain("already");
+  fs.writeFileSync(path.join(site.dir, "data", `${first}.notice.json`), "{");
+  expect(await site.run("--check")).toMatchObject({
+    exit: 1,
+    out: expect.stringContaining("JSON"),
+  });
 });
 
 test("repeats count once for each other name, and those that disagree are shown", async () => {
