@@ -14,7 +14,8 @@ afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const TINY = path.resolve("docs/examples/tiny-engine.ts");
 /** Passes over lines that are no JSON, as if nothing had been there. */
-const LOUD = "apply(JSON.parse(new TextDecoder().decode(bytes.subarray(sizeBytes, end))), values);";
+const LOUD =
+  "apply(JSON.parse(new TextDecoder().decode(bytes.subarray(sizeBytes, end))), values, compress);";
 const SILENT = `{ try { ${LOUD} } catch {} }`;
 
 function silentEngine(): string {
