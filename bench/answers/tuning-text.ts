@@ -16,7 +16,7 @@ export function chosenOf({ verdict, tried, proof }: Tuning): Candidate {
   return (proof ?? tried).candidates[verdict === "better" ? 1 : 0]!;
 }
 
-/** That which came nearest to the defaults, or beat them. */
+/** The candidate that came nearest to the defaults, or beat them. */
 export function challengerOf({ tried, proof }: Tuning): Candidate | undefined {
   if (proof !== undefined) return proof.candidates[1];
   const compared = tried.candidates.filter((each) => each.gain !== undefined && isUsable(each));

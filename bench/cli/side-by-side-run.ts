@@ -137,7 +137,7 @@ export function durationText(ms: number): string {
   return formatDuration(ms).replaceAll("\u202f", " ");
 }
 
-/** What engines load at about, with their compactions, on two slow cores. */
+/** The usual pace of a load, with its compactions, on two slow cores. */
 const LOADED_PER_SEC = { records: 150_000, bytes: 60 * 2 ** 20 };
 
 /** Estimates the load of one engine. */

@@ -60,7 +60,7 @@ export interface Checked {
   readonly file: string;
   readonly isSound: boolean;
   readonly problems: readonly string[];
-  /** What would make it worth more. */
+  /** The things that would make the result worth more. */
   readonly missing: readonly string[];
   /** Whether CI may repeat it, and if not, why. */
   readonly isRepeatable: boolean;

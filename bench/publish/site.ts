@@ -56,7 +56,7 @@ interface Built {
   /** The version of ringbench, and the settings of the site. */
   readonly by: string;
   readonly results: Record<string, { readonly stamp: string; readonly summary: Summary }>;
-  /** By the path of a page, a digest of what it shows. */
+  /** A digest of what each page shows, by its path. */
   readonly pages: Record<string, string>;
 }
 
@@ -113,7 +113,7 @@ export class Site {
     return fs.existsSync(file) ? parsePublished(readInput(file), file) : undefined;
   }
 
-  /** By address. Throws ReportError for a damaged one, and for one that names no result. */
+  /** The notices by address. Throws ReportError if one is damaged, or names no result. */
   notices(): Map<string, Notice> {
     const names = this.#dataFiles().filter((name) => name.endsWith(NOTICE));
     const known = new Set(this.addresses());
