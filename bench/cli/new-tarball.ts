@@ -59,7 +59,7 @@ function copyOwnPackage(room: string): string {
   const build = path.join(own, "scripts", "build.ts");
   const isClone = fs.existsSync(build);
   for (const name of fs.globSync([...manifest.files, "README.md", "LICENSE"], { cwd: own })) {
-    // That of a clone may be out of date.
+    // The build in a clone may be out of date.
     if (isClone && name === "dist") continue;
     fs.cpSync(path.join(own, name), path.join(copy, name), { recursive: true });
   }
