@@ -103,9 +103,9 @@ describe("the example of the documentation", () => {
     for (const row of benchmark!.rows) expect(row.errors).toBe(0);
   });
 
-  test("has fewer than 120 lines, and claims a level that is synced", () => {
+  test("has fewer than 100 lines, and claims a level that is synced", () => {
     const text = fs.readFileSync(TINY, "utf8");
-    expect(text.trimEnd().split("\n").length).toBeLessThan(120);
+    expect(text.trimEnd().split("\n").length).toBeLessThan(100);
     expect(text).toContain('durability: ["os", "sync"]');
   });
 });
