@@ -187,7 +187,7 @@ function claimContradiction(told: JudgedClaim, again: JudgedClaim): string | und
   return `${told.verdict}, but by its rows the verdict is: ${again.verdict}`;
 }
 
-/** What would make a result worth more, each a sentence with its cure. None of it is refused. */
+/** The gaps of a result, each a sentence with its cure. None of them is refused. */
 export function gapsOf(result: Result, publisher: Publisher | undefined): string[] {
   const { experiment, partial, environment } = result;
   const sets = comparisonSets([result], subjectsOf([result], [""]));
