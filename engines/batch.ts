@@ -17,7 +17,6 @@ import {
   newRecordBuffer,
   type RecordBuffer,
   recordBytes,
-  viewRecordBuffer,
 } from "./storage/record.ts";
 
 const DELETE_MARK = 0xffff_ffff;
@@ -27,8 +26,8 @@ const LOOP_BYTES_MAX = 64;
 
 /** The operations of a batch as plain data, for another thread. */
 export interface PackedBatch {
-  readonly bytes: Uint8Array<ArrayBuffer>;
-  readonly ends: Uint32Array<ArrayBuffer>;
+  readonly bytes: Uint8Array;
+  readonly ends: Uint32Array;
 }
 
 export class WriteBatch implements Batch {
@@ -138,20 +137,27 @@ export class WriteBatch implements Batch {
     return { bytes, ends: this.#ends.slice(0, this.#count * 3) };
   }
 
-  /** A batch of the packed operations, to which no more may be added. */
-  static unpack({ bytes, ends }: PackedBatch): WriteBatch {
-    const batch = new WriteBatch();
-    batch.#buffer = viewRecordBuffer(bytes.buffer);
-    batch.#ends = ends;
-    batch.#used = bytes.length;
-    batch.#count = ends.length / 3;
-    for (let i = 0; i < batch.#count; i++) {
-      const [keyLength, valueLength] = [batch.keyLength(i), batch.valueLength(i)];
-      batch.#byteLength += keyLength + valueLength;
-      batch.#keyBytesMax = Math.max(batch.#keyBytesMax, keyLength);
-      batch.#valueBytesMax = Math.max(batch.#valueBytesMax, valueLength);
+  static unpack(packed: PackedBatch): WriteBatch {
+    return new WriteBatch().load(packed);
+  }
+
+  /** Replaces the operations by a copy of the packed ones. */
+  load({ bytes, ends }: PackedBatch): this {
+    this.clear();
+    if (bytes.length > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(bytes.length);
+    if (ends.length > this.#ends.length) this.#ends = new Uint32Array(ends.length);
+    this.#buffer.bytes.set(bytes);
+    this.#ends.set(ends);
+    this.#used = bytes.length;
+    this.#count = ends.length / 3;
+    for (let i = 0; i < this.#count; i++) {
+      const keyLength = this.keyLength(i);
+      const valueLength = this.valueLength(i);
+      this.#byteLength += keyLength + valueLength;
+      if (keyLength > this.#keyBytesMax) this.#keyBytesMax = keyLength;
+      if (valueLength > this.#valueBytesMax) this.#valueBytesMax = valueLength;
     }
-    return batch;
+    return this;
   }
 
   clear(): void {

@@ -45,7 +45,7 @@ import {
   RecordKind,
   recordBytes,
 } from "../storage/record.ts";
-import { OwnedEngine } from "../threads/owner.ts";
+import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { BackPressure } from "./back-pressure.ts";
 import { type Background, InlineBackground, WorkerBackground } from "./background.ts";
@@ -245,9 +245,10 @@ class Lsm implements Engine {
       const describe = tree.describe.bind(tree);
       const onThreads = tree.divideCache.bind(tree);
       const onHot = tree.wantImage.bind(tree);
-      this.#owned = new OwnedEngine(this, this.#options, { describe, onThreads, onHot });
+      const parts = { describe, onThreads, onHot, writeEach: this.#writeEach };
+      this.#owned = new OwnedEngine(this, this.#options, parts);
       tree.share(this.#owned);
-      tree.writer.gather = this.#owned.gather;
+      tree.writer.others = this.#owned;
     }
     return this.#owned.handle;
   }
@@ -423,29 +424,40 @@ class Lsm implements Engine {
     });
   }
 
+  /** For other threads: one batch, but their reads need not wait until all of it is visible. */
+  readonly #writeEach = (writes: WriteBatch): MaybePromise<void> => {
+    this.#assertOpen();
+    const { writer } = this.#tree;
+    const isOne = writer.sharesCommits && writes.count > 0 && this.#admits(writes.recordBytes());
+    if (!isOne) return writeEach(this, writes);
+    this.#appendAll(writes);
+    return writer.commit();
+  };
+
   /** Does steps 3 to 5 of a batch for which there is room. */
   #write(batch: WriteBatch): MaybePromise<void> {
+    if (this.#owned === undefined) this.#appendAll(batch);
+    else this.#owned.atomically(() => this.#appendAll(batch));
+    return this.#tree.writer.commit();
+  }
+
+  #appendAll(batch: WriteBatch): void {
     const tree = this.#tree;
     const memtable = tree.active;
     const keepOlder = !this.#snapshots.isEmpty;
-    const append = (): void => {
-      const hashes = this.#hashes;
-      for (let from = 0; from < batch.count; from += hashes.length) {
-        const end = Math.min(batch.count, from + hashes.length);
-        for (let i = from; i < end; i++) hashes[i - from] = batch.keyHash(i);
-        memtable.fetch(hashes, end - from);
-        for (let i = from; i < end; i++) {
-          const offset = tree.writer.appendPacked(batch, i, tree.sequence + 1);
-          tree.sequence++;
-          memtable.add(hashes[i - from]!, offset, keepOlder);
-        }
+    const hashes = this.#hashes;
+    for (let from = 0; from < batch.count; from += hashes.length) {
+      const end = Math.min(batch.count, from + hashes.length);
+      for (let i = from; i < end; i++) hashes[i - from] = batch.keyHash(i);
+      memtable.fetch(hashes, end - from);
+      for (let i = from; i < end; i++) {
+        const offset = tree.writer.appendPacked(batch, i, tree.sequence + 1);
+        tree.sequence++;
+        memtable.add(hashes[i - from]!, offset, keepOlder);
       }
-      this.#counters.userBytesWritten += batch.byteLength;
-    };
-    if (this.#owned === undefined) append();
-    else this.#owned.atomically(append);
-    assert(memtable === this.#tree.active, "I2: a batch is in one memtable");
-    return this.#tree.writer.commit();
+    }
+    this.#counters.userBytesWritten += batch.byteLength;
+    assert(memtable === tree.active, "I2: a batch is in one memtable");
   }
 
   /** Does steps 3 and 4. */

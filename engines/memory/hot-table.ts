@@ -131,6 +131,12 @@ export class HotTable {
     }
   }
 
+  /** The place in the slot where a probe for this hash begins. */
+  firstSlot(hash: number): number {
+    const slots = this.#directory[hash >>> this.#shift]!.slots;
+    return slots[((hash << 1) & (slots.length - 1)) + 1]!;
+  }
+
   /** Adds the place of a key that has none. */
   add(hash: number, place: number): void {
     assert(place !== 0, "I1: place 0 marks a free slot");

@@ -23,6 +23,7 @@
 //  I2. The memory of pages exceeds the budget by at most one page, during an eviction.
 
 import assert from "node:assert";
+import { FETCHED_KEYS_MAX } from "../storage/key-index.ts";
 import { hashKey } from "../storage/record.ts";
 import {
   FREQUENCY_MAX,
@@ -50,6 +51,7 @@ export class HotValues {
   readonly records: HotRecords;
   readonly #table: HotTable;
   readonly #ghosts = new GhostTable();
+  readonly #fetched = new Uint32Array(FETCHED_KEYS_MAX);
   readonly #pool = new ValuePool();
   readonly #budgetBytes: number;
   /** The number of bytes that may be kept from the next evicted pages. */
@@ -109,6 +111,15 @@ export class HotValues {
   /** A place with this hash, which is very likely that of the key; or 0. */
   candidate(hash: number): number {
     return this.#table.candidate(hash);
+  }
+
+  /** Reads the slots and records of keys that are about to be written, as `KeyIndex.fetch`. */
+  fetch(hashes: Uint32Array, count: number): void {
+    const places = this.#fetched;
+    for (let i = 0; i < count; i++) places[i] = this.#table.firstSlot(hashes[i]!);
+    for (let i = 0; i < count; i++) {
+      if (places[i] !== 0) places[i] = this.records.keyLength(places[i]!);
+    }
   }
 
   /** A copy of the value at the place, owned by the caller. Counts as a use. */

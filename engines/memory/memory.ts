@@ -170,6 +170,11 @@ class MemoryEngine extends LoggedEngine {
     });
   }
 
+  protected override fetch(hashes: Uint32Array, count: number): void {
+    super.fetch(hashes, count);
+    this.#values.hot().fetch(hashes, count);
+  }
+
   protected indexValue(id: number, offset: number, value: Uint8Array): void {
     this.versions.set(id, this.#files.open.number, offset / OFFSET_UNIT_BYTES, value.length);
     this.#values.put(id, value);

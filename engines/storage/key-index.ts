@@ -35,6 +35,9 @@ const NO_SLOTS = new Uint32Array(0);
 /** Tables of this depth only grow, since the lower bits determine the start of a probe. */
 const DEPTH_MAX = 16;
 
+/** Few enough for their memory to stay in the cache of the processor. */
+export const FETCHED_KEYS_MAX = 128;
+
 /** News about a shared index, in the order in which it must be followed. */
 export type IndexChange =
   | { readonly kind: "reset" }
@@ -69,6 +72,8 @@ export class KeyIndex {
   #directory: Table[] = [newTable(1, 0), newTable(1, 0)];
   #size = 0;
   #isLoading = false;
+  /** Written by `fetch`, whose reads the compiler would drop if nothing came of them. */
+  readonly #fetched = new Uint32Array(FETCHED_KEYS_MAX);
   /** Tells other threads about changes, if the index is shared. */
   #tell: TellChange | undefined;
 
@@ -183,6 +188,22 @@ export class KeyIndex {
       at += 2;
       if (at === slots.length) at = 0;
     }
+  }
+
+  /**
+   * Reads the slots and entries of keys that are about to be written, by their hashes. They lie
+   * anywhere, and in a short loop the processor fetches several at once.
+   */
+  fetch(hashes: Uint32Array, count: number): void {
+    const ids = this.#fetched;
+    for (let i = 0; i < count; i++) ids[i] = this.#firstSlot(hashes[i]!);
+    for (let i = 0; i < count; i++) if (ids[i] !== 0) ids[i] = this.entries.a(ids[i]!);
+  }
+
+  /** The id in the slot where a probe begins. */
+  #firstSlot(hash: number): number {
+    const { slots, capacity } = this.#directory[hash >>> this.#shift]!;
+    return slots[((((hash & 0xffff) * capacity) >>> 16) << 1) + 1]!;
   }
 
   /** Returns the id of the key. A new key gets a new id, with words 0, 0, 0. */

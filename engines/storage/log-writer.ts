@@ -80,6 +80,14 @@ interface LogWriterOptions extends LogBufferOptions {
   readonly onCommit: () => void;
 }
 
+/** The writers in other threads, which share the groups of this one. */
+interface OtherWriters {
+  /** Appends what they have sent. */
+  collect(): void;
+  /** Resolves when they have had time to join a group, so that all share one sync. */
+  gather(): Promise<void>;
+}
+
 export class LogWriter {
   readonly #options: LogWriterOptions;
   readonly #buffer: LogBuffer;
@@ -93,8 +101,7 @@ export class LogWriter {
   #syncing: Promise<void> | undefined;
   #failure: EngineError | undefined;
   #hasSyncFailed = false;
-  /** Resolves when other threads have had time to join a group, so that all share one sync. */
-  gather: (() => Promise<void>) | undefined;
+  others: OtherWriters | undefined;
   #isGathering = false;
   /** The number of writes, their bytes, and the number of fdatasync calls. */
   writeCount = 0;
@@ -118,6 +125,12 @@ export class LogWriter {
   /** The first error that ended writing, if any. */
   get failure(): EngineError | undefined {
     return this.#failure;
+  }
+
+  /** Whether writes of one tick share a commit, and so lose nothing by being one batch. */
+  get sharesCommits(): boolean {
+    const { durability, writeGrouping } = this.#options;
+    return durability === "os" ? writeGrouping === "tick" : durability !== "sync";
   }
 
   get memoryBytes(): number {
@@ -281,13 +294,15 @@ export class LogWriter {
   }
 
   readonly #endOfTick = (): void => {
-    if (this.gather === undefined || this.#options.durability !== "group") {
+    const { others } = this;
+    others?.collect();
+    if (others === undefined || this.#options.durability !== "group") {
       this.#endGroup();
       return;
     }
     if (this.#isGathering || this.#syncing !== undefined || this.#groups.isEmpty) return;
     this.#isGathering = true;
-    void this.gather().then(() => {
+    void others.gather().then(() => {
       this.#isGathering = false;
       this.#endGroup();
     });

@@ -31,9 +31,10 @@ import {
   type VerifyReport,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { OwnedEngine } from "../threads/owner.ts";
+import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import type { FolderLock } from "./filesystem.ts";
 import { type BatchReader, IndexCursor, type ReadRecord } from "./index-cursor.ts";
+import { FETCHED_KEYS_MAX } from "./key-index.ts";
 import type { FileNews } from "./log-reader.ts";
 import { type LogTailOptions, LogWriter } from "./log-writer.ts";
 import { OrderedIndex } from "./ordered-index.ts";
@@ -60,6 +61,7 @@ export abstract class LoggedEngine implements Engine {
   protected readonly writer: LogWriter;
   readonly #lock: FolderLock;
   readonly #replaces: boolean;
+  readonly #hashes = new Uint32Array(FETCHED_KEYS_MAX);
   #order: OrderedIndex | undefined;
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
@@ -168,6 +170,8 @@ export abstract class LoggedEngine implements Engine {
     this.writer.reserve(length);
     const append = (): void =>
       batch.forEach((key, value) => {
+        const done = batch.count - remaining;
+        if (done % FETCHED_KEYS_MAX === 0) this.#fetch(batch, done);
         const flags = --remaining > 0 ? FLAG_BATCH_CONTINUES : 0;
         if (value !== undefined) this.#appendPut(key, this.#idFor(key), value, flags);
         else this.#appendDelete(key, this.#idFor(key), flags);
@@ -211,12 +215,29 @@ export abstract class LoggedEngine implements Engine {
         this.versions.index.describe(tell);
         this.describeFiles(tell);
       };
-      this.#owned = new OwnedEngine(this, this.options, { describe });
+      this.#owned = new OwnedEngine(this, this.options, { describe, writeEach: this.#writeEach });
       this.versions.share(this.#owned.tell);
       this.shareTail(this.#owned.tell);
-      this.writer.gather = this.#owned.gather;
+      this.writer.others = this.#owned;
     }
     return this.#owned.handle;
+  }
+
+  readonly #writeEach = (writes: WriteBatch) => {
+    this.#fetch(writes, 0);
+    return writeEach(this, writes);
+  };
+
+  #fetch(batch: WriteBatch, from: number): void {
+    const hashes = this.#hashes;
+    const count = Math.min(hashes.length, batch.count - from);
+    for (let i = 0; i < count; i++) hashes[i] = batch.keyHash(from + i);
+    this.fetch(hashes, count);
+  }
+
+  /** Has the processor fetch what writes of keys with these hashes will read. */
+  protected fetch(hashes: Uint32Array, count: number): void {
+    this.versions.index.fetch(hashes, count);
   }
 
   /** Tells the files that words of the index point into, and what of them is in shared memory. */

@@ -22,6 +22,7 @@ import type {
   Snapshot,
 } from "../engine.ts";
 import { EngineError, type EngineErrorCode } from "../errors.ts";
+import { Mailbox } from "./mailbox.ts";
 import type { AttachRequest, OwnerAnswer, OwnerMessage, OwnerRequest } from "./owner.ts";
 
 const ATTACH_MS_MAX = 10_000;
@@ -190,8 +191,8 @@ class AttachedEngine implements Engine {
   }
 }
 
-// The channel to the owner. The writes of a turn share one message and one promise, as they would
-// share a commit.
+// The channel to the owner. The writes of a turn share one promise, as they would share a commit.
+// They go by the mailbox if all requests are answered. While it is in use, later ones gather.
 
 type Waiting = PromiseWithResolvers<OwnerAnswer>;
 
@@ -205,13 +206,20 @@ export class OwnerLink implements Writer {
   readonly #waiting: Waiting[] = [];
   readonly #gathered = new WriteBatch();
   #turn: Waiting | undefined;
+  readonly #mailbox = new Mailbox();
+  /** Whether the first of `#waiting` is in the mailbox. */
+  #isPosted = false;
   #isClosed = false;
 
   private constructor(port: MessagePort) {
     this.#port = port;
     port.on("message", this.#hear);
     port.on("close", () => {
+      this.#hearMailbox();
       this.#isClosed = true;
+      this.#isPosted = false;
+      this.#mailbox.close();
+      this.#sendGathered();
       for (const waiting of this.#waiting.splice(0)) waiting.reject(closedError());
     });
     port.unref();
@@ -228,13 +236,25 @@ export class OwnerLink implements Writer {
       this.#onClosing?.();
     } else if ("news" in message) this.#onNews(message.news);
     else {
-      const waiting = this.#waiting.shift()!;
-      if (this.#waiting.length === 0) this.#port.unref();
-      const { error } = message;
-      if (error === undefined) waiting.resolve(message);
-      else waiting.reject(new EngineError(error.code as EngineErrorCode, error.message));
+      this.#hearMailbox();
+      this.#answer(message);
     }
   };
+
+  readonly #hearMailbox = (): void => {
+    if (this.#isPosted && this.#mailbox.isAnswered) this.#answer({});
+  };
+
+  #answer(answer: OwnerAnswer): void {
+    const waiting = this.#waiting.shift()!;
+    if (this.#waiting.length === 0) this.#port.unref();
+    const { error } = answer;
+    if (error === undefined) waiting.resolve(answer);
+    else waiting.reject(new EngineError(error.code as EngineErrorCode, error.message));
+    if (!this.#isPosted) return;
+    this.#isPosted = false;
+    if (this.#turn !== undefined) queueMicrotask(this.#endTurn);
+  }
 
   /** Hears at once what has arrived, and not only in the next turn of the event loop. */
   receive(): void {
@@ -249,7 +269,8 @@ export class OwnerLink implements Writer {
   static async to({ thread, number }: EngineHandle): Promise<OwnerLink> {
     const { port1, port2 } = new MessageChannel();
     const link = new OwnerLink(port1);
-    const request: AttachRequest = { ringbenchEngine: number, port: port2 };
+    const mailbox = link.#mailbox.memory;
+    const request: AttachRequest = { ringbenchEngine: number, port: port2, mailbox };
     // A thread that waits for the next call alone would end.
     port1.ref();
     try {
@@ -323,29 +344,36 @@ export class OwnerLink implements Writer {
   #join(): Promise<void> {
     if (this.#turn === undefined) {
       this.#turn = Promise.withResolvers<OwnerAnswer>();
-      queueMicrotask(this.#sendGathered);
+      queueMicrotask(this.#endTurn);
     }
     // Writers get no value.
     return this.#turn.promise as Promise<unknown> as Promise<void>;
   }
 
-  readonly #sendGathered = (): void => {
+  readonly #endTurn = (): void => {
+    if (!this.#isPosted) this.#sendGathered();
+  };
+
+  #sendGathered(): void {
     const turn = this.#turn;
     if (turn === undefined) return;
     this.#turn = undefined;
     this.#post({ kind: "writes", writes: this.#gathered.pack() }, turn);
     this.#gathered.clear();
-  };
+  }
 
   #post(request: OwnerRequest, waiting: Waiting): void {
     if (this.#isClosed) {
       waiting.reject(closedError());
       return;
     }
-    this.#waiting.push(waiting);
+    const isFirst = this.#waiting.push(waiting) === 1;
     // While a write waits, the thread must not end.
     this.#port.ref();
-    this.#port.postMessage(request);
+    if (isFirst && request.kind === "writes" && this.#mailbox.post(request.writes)) {
+      this.#isPosted = true;
+      void this.#mailbox.untilAnswered().then(this.#hearMailbox);
+    } else this.#port.postMessage(request);
   }
 }
 

@@ -1,8 +1,10 @@
 // The thread that opened an engine, its owner, does for others what only it may do: writes, and
-// flushes. A thread that attaches sends it one end of a channel (attached-engine.ts).
+// flushes. A thread that attaches sends it one end of a channel (attached-engine.ts), and a mailbox
+// for its writes (mailbox.ts).
 //
 // Invariants:
-//  I1. Requests of a channel are answered in the order in which they came.
+//  I1. Requests of a thread are begun and answered in the order in which it made them. It posts to
+//      its mailbox only when all are answered, so what is there comes before any message.
 //  I2. The engine is closed only after all threads have let go of it: a native store may end the
 //      process if it is read after that.
 
@@ -14,16 +16,19 @@ import type {
   Engine,
   EngineHandle,
   EngineOptions,
+  MaybePromise,
   ScanOptions,
   Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { nodeFileSystem, systemClock, turn } from "../storage/machine.ts";
+import { Mailbox } from "./mailbox.ts";
 
 /** Asks the owner for a channel to the engine with this number. */
 export interface AttachRequest {
   readonly ringbenchEngine: number;
   readonly port: MessagePort;
+  readonly mailbox: SharedArrayBuffer;
 }
 
 /** What a thread asks of the owner. */
@@ -51,8 +56,6 @@ export type OwnerRequest =
   /** The thread reads much of a part of the store, which the engine has numbered. */
   | { readonly kind: "hot"; readonly part: number };
 
-type WritingRequest = Extract<OwnerRequest, { readonly kind: "flush" | "batch" | "writes" }>;
-
 /** Places in `EngineHandle.control`: grows with each piece of news, and is odd during a batch. */
 export const Control = { news: 0, batch: 1 } as const;
 
@@ -76,6 +79,8 @@ interface OwnedParts {
   readonly onThreads?: (threads: number) => void;
   /** Called with the parts of the store that other threads read much. */
   readonly onHot?: (part: number) => void;
+  /** Works as the function `writeEach`, but faster, as it knows the keys ahead. */
+  readonly writeEach?: (writes: WriteBatch) => MaybePromise<void>;
 }
 
 /** Longer than a message takes there and back, also when the other thread has to be woken. */
@@ -92,11 +97,12 @@ export class OwnedEngine {
   readonly #describe: OwnedParts["describe"];
   readonly #onThreads: OwnedParts["onThreads"];
   readonly #onHot: OwnedParts["onHot"];
+  readonly #writeEach: (writes: WriteBatch) => MaybePromise<void>;
   readonly #control = new Int32Array(new SharedArrayBuffer(8));
-  readonly #ports = new Set<MessagePort>();
+  #sessions: readonly Session[] = [];
   /** Threads that have written since the last group, and in the one before. */
-  #wrote = new Set<MessagePort>();
-  #expected = new Set<MessagePort>();
+  #wrote = new Set<Session>();
+  #expected = new Set<Session>();
   /** Changes under way, each within the one before. */
   #changes = 0;
 
@@ -111,6 +117,7 @@ export class OwnedEngine {
     this.#describe = parts.describe;
     this.#onThreads = parts.onThreads;
     this.#onHot = parts.onHot;
+    this.#writeEach = parts.writeEach ?? ((writes) => writeEach(engine, writes));
     this.handle = {
       ...{ process: process.pid, thread: threadId, number: ++lastNumber },
       options: { dir, durability, cacheBytes, writeGrouping, settings, scratch: scratch === true },
@@ -125,21 +132,26 @@ export class OwnedEngine {
 
   /** Tells all threads, which notice it before their next read. */
   readonly tell = (news: unknown): void => {
-    for (const port of this.#ports) port.postMessage({ news } satisfies OwnerMessage);
+    for (const { port } of this.#sessions) port.postMessage({ news } satisfies OwnerMessage);
     Atomics.add(this.#control, Control.news, 1);
   };
+
+  /** Begins the writes that other threads have posted. */
+  collect(): void {
+    for (const session of this.#sessions) session.collect();
+  }
 
   /**
    * Waits for threads that wrote in the group before this one, and so are about to write again.
    * Without it threads would take turns, each with a sync of its own.
    */
-  readonly gather = async (): Promise<void> => {
+  async gather(): Promise<void> {
     const endNs = systemClock.now() + GATHER_NS;
-    const isMissing = (port: MessagePort) => this.#ports.has(port) && !this.#wrote.has(port);
-    while ([...this.#expected].some(isMissing) && systemClock.now() < endNs) await turn();
+    const isMissing = (it: Session) => this.#expected.has(it) && !this.#wrote.has(it);
+    while (this.#sessions.some(isMissing) && systemClock.now() < endNs) await turn();
     this.#expected = this.#wrote;
     this.#wrote = new Set();
-  };
+  }
 
   /** Runs a change that other threads must see as a whole or not at all; also within another. */
   readonly atomically = (change: () => void): void => {
@@ -154,7 +166,7 @@ export class OwnedEngine {
   /** Call it before the engine is closed. Resolves when no other thread uses the engine. */
   async close(): Promise<void> {
     owned.delete(this.handle.number);
-    const gone = [...this.#ports].map((port) => {
+    const gone = this.#sessions.map(({ port }) => {
       port.ref();
       port.postMessage("closing" satisfies OwnerMessage);
       return once(port, "close");
@@ -162,50 +174,86 @@ export class OwnedEngine {
     await Promise.all(gone);
   }
 
-  serve(port: MessagePort): void {
-    this.#ports.add(port);
-    this.#onThreads?.(1 + this.#ports.size);
-    const session = new Session(this.#engine, this.#onHot);
+  serve({ port, mailbox }: AttachRequest): void {
+    const session: Session = new Session(port, new Mailbox(mailbox), {
+      engine: this.#engine,
+      onHot: this.#onHot,
+      write: (writes, isAtomic) => {
+        this.#wrote.add(session);
+        return isAtomic ? this.#engine.batch(writes) : this.#writeEach(writes);
+      },
+    });
+    this.#setSessions([...this.#sessions, session]);
     port.on("close", () => {
-      this.#ports.delete(port);
-      this.#onThreads?.(1 + this.#ports.size);
+      this.#setSessions(this.#sessions.filter((it) => it !== session));
       session.close();
     });
     this.#describe?.((news) => port.postMessage({ news } satisfies OwnerMessage));
-    let last: Promise<void> = Promise.resolve();
-    port.on("message", (request: OwnerRequest) => {
-      // Started at once, so that writers of all threads share a sync; answered in order (I1).
-      if (request.kind === "writes" || request.kind === "batch") this.#wrote.add(port);
-      const done = session.answer(request);
-      last = last.then(async () => port.postMessage(await done));
-    });
+    port.on("message", (request: OwnerRequest) => session.receive(request));
     // A channel alone does not keep the process alive.
     port.unref();
   }
+
+  #setSessions(sessions: readonly Session[]): void {
+    this.#sessions = sessions;
+    this.#onThreads?.(1 + sessions.length);
+  }
+}
+
+interface SessionParts {
+  readonly engine: Engine;
+  readonly onHot: OwnedParts["onHot"];
+  readonly write: (writes: WriteBatch, isAtomic?: boolean) => MaybePromise<void>;
 }
 
 /** What one thread has asked of the engine, and has open there. */
 class Session {
+  readonly port: MessagePort;
+  readonly #mailbox: Mailbox;
   readonly #engine: Engine;
-  readonly #onHot: OwnedParts["onHot"];
+  readonly #parts: SessionParts;
   readonly #cursors = new Map<number, Cursor>();
   readonly #snapshots = new Map<number, Snapshot>();
+  /** Resolves when all requests so far are answered. */
+  #answered: Promise<void> = Promise.resolve();
+  /** The writes from the mailbox, until they are answered. */
+  readonly #posted = new WriteBatch();
 
-  constructor(engine: Engine, onHot: OwnedParts["onHot"]) {
-    this.#engine = engine;
-    this.#onHot = onHot;
+  constructor(port: MessagePort, mailbox: Mailbox, parts: SessionParts) {
+    this.port = port;
+    this.#mailbox = mailbox;
+    this.#engine = parts.engine;
+    this.#parts = parts;
+    // For an owner that has no commits of its own.
+    void mailbox.watch(() => this.collect());
   }
 
-  async answer(request: OwnerRequest): Promise<OwnerAnswer> {
+  /** Starts the request at once, so that writers of all threads share a sync. */
+  receive(request: OwnerRequest): void {
+    this.collect();
+    const done = this.#do(request).catch(failureOf);
+    const answer = async () => this.port.postMessage((await done) ?? {});
+    this.#answered = this.#answered.then(answer);
+  }
+
+  /** Starts the writes in the mailbox. Only their failure is answered by a message. */
+  collect(): void {
+    const writes = this.#mailbox.take();
+    if (writes === undefined) return;
     try {
-      return (await this.#do(request)) ?? {};
+      const done = this.#parts.write(this.#posted.load(writes));
+      if (done === undefined) this.#succeed();
+      else this.#answered = done.then(this.#succeed, this.#fail);
     } catch (error) {
-      const { code, message } = error as EngineError;
-      return { error: { code, message } };
+      this.#fail(error);
     }
   }
 
+  readonly #succeed = (): void => this.#mailbox.answer();
+  readonly #fail = (error: unknown): void => this.port.postMessage(failureOf(error));
+
   close(): void {
+    this.#mailbox.close();
     for (const cursor of this.#cursors.values()) void cursor.close();
     for (const snapshot of this.#snapshots.values()) snapshot.close();
   }
@@ -237,26 +285,31 @@ class Session {
         snapshots.delete(request.snapshot);
         return undefined;
       case "hot":
-        this.#onHot?.(request.part);
+        this.#parts.onHot?.(request.part);
+        return undefined;
+      case "flush":
+        await this.#engine.flush();
         return undefined;
       default:
-        await this.#write(request);
+        await this.#parts.write(WriteBatch.unpack(request.writes), request.kind === "batch");
         return undefined;
     }
   }
+}
 
-  #write(request: WritingRequest) {
-    const engine = this.#engine;
-    if (request.kind === "flush") return engine.flush();
-    const writes = WriteBatch.unpack(request.writes);
-    if (request.kind === "batch") return engine.batch(writes);
-    const waiting: Promise<void>[] = [];
-    writes.forEach((key, value) => {
-      const done = value === undefined ? engine.delete(key) : engine.put(key, value);
-      if (done !== undefined && done !== waiting.at(-1)) waiting.push(done);
-    });
-    return waiting.length === 0 ? undefined : Promise.all(waiting);
-  }
+/** Does the writes one after the other. */
+export function writeEach(engine: Engine, writes: WriteBatch): MaybePromise<void> {
+  const waiting: Promise<void>[] = [];
+  writes.forEach((key, value) => {
+    const done = value === undefined ? engine.delete(key) : engine.put(key, value);
+    if (done !== undefined && done !== waiting.at(-1)) waiting.push(done);
+  });
+  return waiting.length <= 1 ? waiting[0] : Promise.all(waiting).then(() => {});
+}
+
+function failureOf(error: unknown): OwnerAnswer {
+  const { code, message } = error as EngineError;
+  return { error: { code, message } };
 }
 
 async function nextOf(cursor: Cursor): Promise<PackedBatch | undefined> {
@@ -272,5 +325,5 @@ function onWorkerMessage(message: unknown): void {
   if (number === undefined || port === undefined) return;
   const engine = owned.get(number);
   if (engine === undefined) port.close();
-  else engine.serve(port);
+  else engine.serve(message as AttachRequest);
 }
