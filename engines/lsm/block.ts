@@ -14,6 +14,7 @@
 // bytes were verified when they were read from the file, so a parse error is a bug.
 
 import assert from "node:assert";
+import { compareRanges } from "../storage/keys.ts";
 import { copyBytes, sequenceAt } from "../storage/record.ts";
 import { longVarint, VARINT_BYTES_MAX, varintBytes, writeVarint } from "../storage/varint.ts";
 import type { LogImage } from "./memtable.ts";
@@ -100,6 +101,11 @@ export class BlockBuilder {
   /** The key of the last entry, valid until the next `add`. */
   get lastKey(): Uint8Array {
     return this.#lastKey.subarray(0, this.#lastKeyLength);
+  }
+
+  isLastKey(keyBytes: Uint8Array, keyStart: number, keyLength: number): boolean {
+    const last = this.#lastKey;
+    return compareRanges(last, 0, this.#lastKeyLength, keyBytes, keyStart, keyLength) === 0;
   }
 
   #addRestart(): void {

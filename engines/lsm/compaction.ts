@@ -35,6 +35,7 @@ import { ValueReader } from "./value-reader.ts";
 
 /** A job can pause after this many bytes of keys and values. */
 const STEP_BYTES = 64 * 1024;
+const FETCHED_RECORDS = 32;
 
 /** Throws EngineError, and then leaves no files behind. */
 export function runJob(job: Job, fileSystem: FileSystem): JobSteps {
@@ -55,7 +56,9 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
     const writer = output.start(job.tableId, baseSequence, baseSequence);
     let newer = Number.POSITIVE_INFINITY;
     let stepBytes = 0;
-    for (const offset of sorted) {
+    for (let i = 0; i < sorted.length; i++) {
+      if (i % FETCHED_RECORDS === 0) image.fetch(sorted, i, i + FETCHED_RECORDS);
+      const offset = sorted[i]!;
       const keyStart = image.keyStart(offset);
       const keyLength = image.keyLength(offset);
       const sequence = sequenceAt(buffer, offset);

@@ -196,8 +196,7 @@ export class Memtable {
     const isNewest = this.#recordCount === this.#orderedCount;
     const { buffer } = this.image;
     let found = 0;
-    // Records lie anywhere in the image. In a loop as short as this the processor fetches several
-    // at once, and whoever reads them next finds them in its cache.
+    this.image.fetch(ids, 0, count);
     for (let i = 0; i < count; i++) {
       const id = ids[i]!;
       const isIt = isNewest && sequenceAt(buffer, id) <= sequence;
@@ -291,6 +290,8 @@ export function findRecord(
 /** Keys are identified by the offsets of their records. Of equal keys the newest comes first. */
 export class LogImage implements KeySource {
   readonly buffer: RecordBuffer;
+  /** Written by `fetch`, whose reads the compiler would drop if nothing came of them. */
+  fetched = 0;
 
   constructor(buffer: RecordBuffer) {
     this.buffer = buffer;
@@ -307,6 +308,21 @@ export class LogImage implements KeySource {
 
   get capacityBytes(): number {
     return this.buffer.bytes.length;
+  }
+
+  /**
+   * Reads the first three cache lines of records that are about to be copied. They lie anywhere,
+   * and in a short loop the processor fetches several at once.
+   */
+  fetch(offsets: Uint32Array, from: number, end: number): void {
+    const { bytes } = this.buffer;
+    const last = bytes.length - 1;
+    let fetched = 0;
+    for (let i = from; i < end && i < offsets.length; i++) {
+      const at = offsets[i]!;
+      fetched ^= bytes[at]! ^ bytes[Math.min(at + 64, last)]! ^ bytes[Math.min(at + 128, last)]!;
+    }
+    this.fetched = fetched;
   }
 
   /** Returns whether the record is a put or a delete, and not a sync mark. */

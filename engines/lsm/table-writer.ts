@@ -14,7 +14,6 @@
 import assert from "node:assert";
 import { ignoreIoErrors, ioError } from "../errors.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { compareRanges } from "../storage/keys.ts";
 import { hashKey } from "../storage/record.ts";
 import { writeVarint } from "../storage/varint.ts";
 import { BlockBuilder, EntryKind } from "./block.ts";
@@ -202,9 +201,7 @@ export class TableWriter {
 
   /** Returns whether the key differs from that of the last entry; true at the start. */
   isNewKey(keyBytes: Uint8Array, keyStart: number, keyLength: number): boolean {
-    if (this.#entryCount === 0) return true;
-    const last = this.#block.lastKey;
-    return compareRanges(last, 0, last.length, keyBytes, keyStart, keyLength) !== 0;
+    return this.#entryCount === 0 || !this.#block.isLastKey(keyBytes, keyStart, keyLength);
   }
 
   /**

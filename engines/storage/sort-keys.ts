@@ -3,93 +3,165 @@
 //
 // Steps:
 //  1. Skip what all keys begin with, such as "user" or leading zeros.
-//  2. Four passes of 16 bits over the next eight bytes, from the lowest up (LSD radix).
-//  3. Sort each run of keys that are equal there: in the same way behind these bytes if it is long,
-//     by comparisons otherwise.
+//  2. Read the next eight bytes of each key into a row: two words, and the id.
+//  3. Sort the rows by the first word, a digit per pass from the lowest up (LSD radix), and each
+//     run of equal ones by the second.
+//  4. Sort each run that is equal in both: in the same way behind these bytes if it is long, by
+//     comparisons otherwise.
 
 import type { KeySource } from "./keys.ts";
 
-const RADIX_BITS = 16;
-const RADIX_SIZE = 1 << RADIX_BITS;
-const RADIX_MASK = RADIX_SIZE - 1;
-/** Fewer ids are sorted by comparison, since the passes over 65,536 counters would cost more. */
-const RADIX_COUNT_MIN = 3000;
+/** The places in a row. */
+const HIGH = 0;
+const LOW = 1;
+const ID = 2;
+const ROW = 3;
+/** Three passes whose counters fit the first cache of a processor; four short ones for few rows. */
+const DIGIT_BITS = { many: 11, few: 8 };
+const MANY_ROWS = 4096;
+/** Fewer rows are sorted by insertion. */
+const RADIX_ROWS_MIN = 64;
+/** Keys that are alike for so many levels of step 4 are compared, which bounds the recursion. */
+const DEPTH_MAX = 32;
 
 /** Returns the ids in ascending order of their keys, and leaves the argument unchanged. */
 export function sortIdsByKey(entries: KeySource, ids: Uint32Array): Uint32Array {
-  const sorted = ids.slice();
-  sortBehind(entries, sorted, 0);
-  return sorted;
+  const rows = new Uint32Array(ROW * ids.length);
+  for (let i = 0; i < ids.length; i++) rows[ROW * i + ID] = ids[i]!;
+  new Sorter(entries, rows).sort(0, rows.length, 0, 0);
+  return idsOf(rows, 0, rows.length);
 }
 
-/** Sorts ids of which all keys have the first `from` bytes in common. */
-function sortBehind(entries: KeySource, ids: Uint32Array, from: number): void {
-  const start = ids.length < RADIX_COUNT_MIN ? undefined : firstDifference(entries, ids, from);
-  if (start === undefined) {
-    ids.sort((left, right) => entries.compareEntries(left, right));
-    return;
+function idsOf(rows: Uint32Array, from: number, end: number): Uint32Array {
+  const ids = new Uint32Array((end - from) / ROW);
+  for (let i = 0; i < ids.length; i++) ids[i] = rows[from + ROW * i + ID]!;
+  return ids;
+}
+
+/** Ranges are offsets in the rows. Each long loop is a function, which V8 compiles by itself. */
+class Sorter {
+  readonly #entries: KeySource;
+  readonly #rows: Uint32Array;
+  readonly #spare: Uint32Array;
+  readonly #starts = new Int32Array(2 ** DIGIT_BITS.many + 1);
+
+  constructor(entries: KeySource, rows: Uint32Array) {
+    this.#entries = entries;
+    this.#rows = rows;
+    this.#spare = new Uint32Array(rows.length);
   }
-  const high = new Uint32Array(ids.length);
-  const low = new Uint32Array(ids.length);
-  for (let i = 0; i < ids.length; i++) {
-    high[i] = entries.keyWord(ids[i]!, start);
-    low[i] = entries.keyWord(ids[i]!, start + 4);
-  }
-  let order = new Uint32Array(ids.length);
-  for (let i = 0; i < order.length; i++) order[i] = i;
-  order = radixPass(order, low, 0);
-  order = radixPass(order, low, RADIX_BITS);
-  order = radixPass(order, high, 0);
-  order = radixPass(order, high, RADIX_BITS);
-  const unsorted = ids.slice();
-  for (let i = 0; i < order.length; i++) ids[i] = unsorted[order[i]!]!;
-  for (let first = 0; first < order.length; ) {
-    const place = order[first]!;
-    let end = first + 1;
-    while (
-      end < order.length &&
-      high[order[end]!] === high[place] &&
-      low[order[end]!] === low[place]
-    ) {
-      end++;
+
+  /** Sorts rows of which all keys have the first `common` bytes in common. */
+  sort(from: number, end: number, common: number, depth: number): void {
+    const hasWords = end > from && depth < DEPTH_MAX;
+    const start = hasWords ? this.#firstDifference(from, end, common) : undefined;
+    if (start !== undefined) {
+      this.#readWords(from, end, start);
+      this.#sortBy(HIGH, from, end, start, depth);
+      return;
     }
-    if (end - first > 1) sortBehind(entries, ids.subarray(first, end), start + 8);
-    first = end;
+    const ids = idsOf(this.#rows, from, end);
+    ids.sort((left, right) => this.#entries.compareEntries(left, right));
+    for (let i = 0; i < ids.length; i++) this.#rows[from + ROW * i + ID] = ids[i]!;
+  }
+
+  /** Returns where keys differ first, from `common` on; undefined if they may all be the same. */
+  #firstDifference(from: number, end: number, common: number): number | undefined {
+    const rows = this.#rows;
+    const entries = this.#entries;
+    const first = rows[from + ID]!;
+    const { length } = entries.keyView(first);
+    let found = length;
+    for (let row = from + ROW; row < end && found > common; row += ROW) {
+      for (let at = common; at < found; at += 4) {
+        const differences = entries.keyWord(first, at) ^ entries.keyWord(rows[row + ID]!, at);
+        if (differences !== 0) found = Math.min(found, at + (Math.clz32(differences) >>> 3));
+      }
+    }
+    return found < length ? found : undefined;
+  }
+
+  #readWords(from: number, end: number, start: number): void {
+    const rows = this.#rows;
+    for (let row = from; row < end; row += ROW) {
+      rows[row + HIGH] = this.#entries.keyWord(rows[row + ID]!, start);
+      rows[row + LOW] = this.#entries.keyWord(rows[row + ID]!, start + 4);
+    }
+  }
+
+  /** Does steps 3 and 4 for rows whose words before this one are equal. */
+  #sortBy(word: number, from: number, end: number, start: number, depth: number): void {
+    if (end - from < ROW * RADIX_ROWS_MIN) {
+      this.#insert(from, end);
+      return;
+    }
+    const rows = this.#rows;
+    const bits = end - from < ROW * MANY_ROWS ? DIGIT_BITS.few : DIGIT_BITS.many;
+    let [source, target] = [rows, this.#spare];
+    for (let shift = 0; shift < 32; shift += bits) {
+      const digit = { word, shift, mask: 2 ** bits - 1 };
+      this.#count(source, from, end, digit);
+      this.#move(source, target, from, end, digit);
+      [source, target] = [target, source];
+    }
+    if (source !== rows) rows.set(source.subarray(from, end), from);
+    for (let first = from, behind = from; first < end; first = behind) {
+      while (behind < end && rows[behind + word] === rows[first + word]) behind += ROW;
+      if (behind - first === ROW) continue;
+      if (word === HIGH || behind - first < ROW * RADIX_ROWS_MIN) {
+        this.#sortBy(LOW, first, behind, start, depth);
+      } else this.sort(first, behind, start + 8, depth + 1);
+    }
+  }
+
+  /** Finds where the rows of each digit begin. */
+  #count(rows: Uint32Array, from: number, end: number, { word, shift, mask }: Digit): void {
+    const starts = this.#starts;
+    starts.fill(0, 1, mask + 2);
+    starts[0] = from;
+    for (let at = from + word; at < end; at += ROW)
+      starts[((rows[at]! >>> shift) & mask) + 1]! += ROW;
+    for (let digit = 0; digit < mask; digit++) starts[digit + 1]! += starts[digit]!;
+  }
+
+  #move(rows: Uint32Array, target: Uint32Array, from: number, end: number, by: Digit): void {
+    const starts = this.#starts;
+    const { word, shift, mask } = by;
+    for (let row = from; row < end; row += ROW) {
+      const digit = (rows[row + word]! >>> shift) & mask;
+      const at = starts[digit]!;
+      starts[digit] = at + ROW;
+      target[at + HIGH] = rows[row + HIGH]!;
+      target[at + LOW] = rows[row + LOW]!;
+      target[at + ID] = rows[row + ID]!;
+    }
+  }
+
+  #insert(from: number, end: number): void {
+    const rows = this.#rows;
+    for (let row = from + ROW; row < end; row += ROW) {
+      const high = rows[row + HIGH]!;
+      const low = rows[row + LOW]!;
+      const id = rows[row + ID]!;
+      let at = row;
+      for (; at > from; at -= ROW) {
+        const before = at - ROW;
+        const order = rows[before + HIGH]! - high || rows[before + LOW]! - low;
+        if ((order || this.#entries.compareEntries(rows[before + ID]!, id)) <= 0) break;
+        rows[at + HIGH] = rows[before + HIGH]!;
+        rows[at + LOW] = rows[before + LOW]!;
+        rows[at + ID] = rows[before + ID]!;
+      }
+      rows[at + HIGH] = high;
+      rows[at + LOW] = low;
+      rows[at + ID] = id;
+    }
   }
 }
 
-/** Returns where keys differ first, from `from` on; undefined if they may all be the same. */
-function firstDifference(entries: KeySource, ids: Uint32Array, from: number): number | undefined {
-  const first = ids[0]!;
-  const { length } = entries.keyView(first);
-  for (let at = from; at < length; at += 4) {
-    const word = entries.keyWord(first, at);
-    let differences = 0;
-    for (let i = 1; i < ids.length; i++) differences |= word ^ entries.keyWord(ids[i]!, at);
-    if (differences !== 0) return at + (Math.clz32(differences) >>> 3);
-  }
-  return undefined;
-}
-
-function radixPass(
-  order: Uint32Array<ArrayBuffer>,
-  words: Uint32Array,
-  shift: number,
-): Uint32Array<ArrayBuffer> {
-  const starts = new Uint32Array(RADIX_SIZE + 1);
-  for (let i = 0; i < words.length; i++) {
-    const digit = (words[i]! >>> shift) & RADIX_MASK;
-    starts[digit + 1] = starts[digit + 1]! + 1;
-  }
-  for (let digit = 0; digit < RADIX_SIZE; digit++) {
-    starts[digit + 1] = starts[digit + 1]! + starts[digit]!;
-  }
-  const next = new Uint32Array(order.length);
-  for (let i = 0; i < order.length; i++) {
-    const digit = (words[order[i]!]! >>> shift) & RADIX_MASK;
-    const at = starts[digit]!;
-    next[at] = order[i]!;
-    starts[digit] = at + 1;
-  }
-  return next;
+/** Some bits of one word of a row. */
+interface Digit {
+  readonly word: number;
+  readonly shift: number;
+  readonly mask: number;
 }

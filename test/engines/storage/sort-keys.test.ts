@@ -15,6 +15,9 @@ const SHAPES: Readonly<Record<string, (random: Random) => string>> = {
   "zeros of different lengths": (random) => "\0".repeat(random.nextBelow(40)),
   "one key and few others": (random) =>
     random.nextBelow(100) > 0 ? "often" : `${random.nextBelow(99)}`,
+  "keys that part eight bytes after each other": (random) =>
+    `${"a".repeat(8 * random.nextBelow(36))}b`.padEnd(290, "a"),
+  "high bytes": (random) => `${"é€\u{1f600}z"[random.nextBelow(5)]}${random.nextBelow(2 ** 40)}`,
   "one key": () => "always",
   "the empty key and bytes": (random) => random.nextBelow(256).toString(2).replaceAll("0", "\0"),
 };
@@ -27,9 +30,9 @@ test.each(Object.entries(SHAPES))("sorts %s", (_name, keyOf) => {
   };
   const source: KeySource = {
     keyWord(id, from) {
-      const word = Buffer.alloc(4);
-      keys[id]!.subarray(from, from + 4).copy(word);
-      return word.readUInt32BE();
+      let word = 0;
+      for (let at = from; at < from + 4; at++) word = word * 256 + (keys[id]![at] ?? 0);
+      return word;
     },
     keyView: (id) => keys[id]!,
     compareKey: (id, key) => compareKeys(keys[id]!, key),
