@@ -442,8 +442,12 @@ export class EntryRun {
     this.clear(bytes);
     this.isBlock = true;
     this.keys = bytes;
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
+    // Each entry is a restart.
+    const entryCount = wordAt(bytes, bytes.length - 4);
+    const restartsAt = bytes.length - 4 - 4 * entryCount;
     assert(restartsAt > 0, "a block has an entry");
+    while (this.keyEnds.length < entryCount) this.#growEntries();
+    const { keyStarts, keyEnds, valueStarts, valueLengths, sequences, kinds } = this;
     let count = 0;
     let at = from;
     while (at < restartsAt && count < entriesMin) {
@@ -464,15 +468,15 @@ export class EntryRun {
         age = this.#rest(bytes, at, age);
         at = this.#restEnd;
       }
-      if (count === this.keyEnds.length) this.#growEntries();
-      const valueLength = Math.floor(tag / 2);
-      this.keyStarts[count] = at;
+      // The tag fits 32 bits, since an image has at most 1 GiB.
+      const valueLength = tag >>> 1;
+      keyStarts[count] = at;
       at += length;
-      this.keyEnds[count] = at;
-      this.valueStarts[count] = at;
-      this.valueLengths[count] = valueLength;
-      this.sequences[count] = age === 0 ? 0 : baseSequence + age - 1;
-      this.kinds[count] = kindOf(tag);
+      keyEnds[count] = at;
+      valueStarts[count] = at;
+      valueLengths[count] = valueLength;
+      sequences[count] = age === 0 ? 0 : baseSequence + age - 1;
+      kinds[count] = (tag & 1) === 0 ? EntryKind.value : kindOf(tag);
       count++;
       at += valueLength;
     }

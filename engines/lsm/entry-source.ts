@@ -37,11 +37,11 @@ export class EntrySource {
   lastAt = -1;
   /** Stands for the current key while sources are merged (single-sources.ts). */
   head = 0;
+  /** Lower for a newer part of the store, while they are merged. */
+  rank = 0;
   /** The key of the current entry; all its fields are invalid when the source is `done`. */
   keyStart = 0;
   keyLength = 0;
-  sequence = 0;
-  kind: EntryKind = EntryKind.value;
   done = false;
 
   /** Begins at the first entry at or after the bound, in scan direction. */
@@ -51,6 +51,14 @@ export class EntrySource {
     this.#reverse = reverse;
     this.#refill();
     if (start !== undefined) while (!this.done && this.#isBefore(start)) this.advance();
+  }
+
+  get sequence(): number {
+    return this.run.sequences[this.at]!;
+  }
+
+  get kind(): EntryKind {
+    return this.run.kinds[this.at] as EntryKind;
   }
 
   get isDelete(): boolean {
@@ -92,8 +100,6 @@ export class EntrySource {
     const start = run.keyStarts[at]!;
     this.keyStart = start;
     this.keyLength = run.keyEnds[at]! - start;
-    this.sequence = run.sequences[at]!;
-    this.kind = run.kinds[at] as EntryKind;
   }
 
   #isBefore({ key, inclusive }: Bound): boolean {

@@ -81,6 +81,11 @@ export class ScanRecords implements ScanChunk {
     this.#currentLength = length;
   }
 
+  /** Whether the last record came by `pushEntry`, so that no key is the current one. */
+  get endsWithEntry(): boolean {
+    return this.#currentLength < 0;
+  }
+
   /** Whether the chunk has a copy of the block of the run. */
   holds(run: EntryRun): boolean {
     return run.heldBy === this.#generation;
@@ -123,6 +128,19 @@ export class ScanRecords implements ScanChunk {
     this.byteLength += length + valueLength;
     this.count++;
     this.#currentLength = -1;
+  }
+
+  /** The same with the value, for a run that the chunk holds, if it `endsWithEntry`. */
+  pushHeld(run: EntryRun, at: number, keyStart: number, keyLength: number): void {
+    const place = PLACE_WORDS * this.count++;
+    if (place === this.#places.length) this.#growPlaces();
+    const places = this.#places;
+    const valueLength = run.valueLengths[at]!;
+    places[place] = run.keysHeldAt + keyStart;
+    places[place + 1] = keyLength;
+    places[place + 2] = run.heldAt + run.valueStarts[at]!;
+    places[place + 3] = valueLength;
+    this.byteLength += keyLength + valueLength;
   }
 
   /** Adds the current key with the value of entry `at` of the run. */

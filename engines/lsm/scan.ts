@@ -230,6 +230,7 @@ class LsmCursor implements Cursor {
   #fillSingle(merged: SingleSources): void {
     const chunk = this.#chunk;
     const countMax = Math.min(this.#remaining, CHUNK_RECORDS);
+    const isPlain = this.#stop === undefined && !this.#keysOnly;
     if (chunk.lastKey !== undefined) merged.renewHeads();
     while (chunk.count < countMax && chunk.byteLength < CHUNK_BYTES) {
       const { top } = merged;
@@ -250,6 +251,7 @@ class LsmCursor implements Cursor {
       }
       // The last record needs no next one, which may cost a block.
       if (chunk.count < this.#remaining) merged.advance();
+      if (isPlain && chunk.endsWithEntry) merged.moveInto(chunk, countMax - 1);
     }
     this.#remaining -= chunk.count;
   }

@@ -12,7 +12,9 @@
 //      `#commonBytes` in common, and each head has the bytes behind these.
 
 import { commonLength, compareRanges, orderedWord } from "../storage/keys.ts";
+import { EntryKind } from "./block.ts";
 import type { EntrySource } from "./entry-source.ts";
+import type { ScanRecords } from "./scan-records.ts";
 
 export class SingleSources {
   /** The sources as given, the newest first. */
@@ -35,6 +37,7 @@ export class SingleSources {
     this.#reverse = reverse;
     this.#onSkip = onSkip;
     this.renewHeads();
+    for (let rank = 0; rank < sources.length; rank++) sources[rank]!.rank = rank;
     for (const source of sources) {
       if (source.done) continue;
       this.#sources.unshift(source);
@@ -60,6 +63,29 @@ export class SingleSources {
     else this.#step(top, sources[1]!);
     if (top.done) sources.shift();
     else this.#settle();
+  }
+
+  /**
+   * Adds records to the chunk until it has `countMax`, or until an entry is not a value in a block
+   * that the chunk has copied, or ends its run. That is `pushEntry` and `advance` in one loop.
+   */
+  moveInto(chunk: ScanRecords, countMax: number): void {
+    const sources = this.#sources;
+    const step = this.#reverse ? -1 : 1;
+    while (chunk.count < countMax && sources.length > 0) {
+      const top = sources[0]!;
+      const { run, at } = top;
+      if (at === top.lastAt || run.kinds[at] !== EntryKind.value || !chunk.holds(run)) return;
+      chunk.pushHeld(run, at, top.keyStart, top.keyLength);
+      const start = run.keyStarts[at + step]!;
+      const end = run.keyEnds[at + step]!;
+      top.at = at + step;
+      top.keyStart = start;
+      top.keyLength = end - start;
+      if (sources.length === 1) continue;
+      top.head = orderedWord(run.keys, start + this.#commonBytes, end);
+      if (step * (top.head - sources[1]!.head) >= 0) this.#settle();
+    }
   }
 
   /** Finds what the keys have in common now. Between two calls it only gets shorter. */
@@ -102,7 +128,7 @@ export class SingleSources {
     let moved = sources[0]!;
     for (let at = 0; at + 1 < sources.length; ) {
       const other = sources[at + 1]!;
-      const ascending = moved.head === other.head ? compare(moved, other) : moved.head - other.head;
+      const ascending = moved.head - other.head || compare(moved, other, this.#commonBytes);
       const order = this.#reverse ? -ascending : ascending;
       if (order < 0) break;
       if (order > 0) {
@@ -112,7 +138,7 @@ export class SingleSources {
       }
       // The older of the two steps over the key, and goes on behind it.
       let newer = other;
-      if (this.#byAge.indexOf(moved) < this.#byAge.indexOf(other)) {
+      if (moved.rank < other.rank) {
         at++;
         newer = moved;
         moved = other;
@@ -126,9 +152,10 @@ export class SingleSources {
   }
 }
 
-function compare(left: EntrySource, right: EntrySource): number {
-  const { run, keyStart, keyLength } = right;
-  return compareRanges(left.run.keys, left.keyStart, left.keyLength, run.keys, keyStart, keyLength);
+function compare(left: EntrySource, right: EntrySource, from: number): number {
+  const [leftLength, rightLength] = [left.keyLength - from, right.keyLength - from];
+  const [leftAt, rightAt] = [left.keyStart + from, right.keyStart + from];
+  return compareRanges(left.run.keys, leftAt, leftLength, right.run.keys, rightAt, rightLength);
 }
 
 /** Returns how many bytes the next key of one source has in common with an entry of another. */
