@@ -124,6 +124,11 @@ export interface EngineOptions {
    * a simulation is repeatable.
    */
   readonly background: "worker" | "inline";
+  /**
+   * Whether worker threads rest between their steps while they have time to spare, so that a server
+   * that shares its cores with them goes on answering. Default: false.
+   */
+  readonly spreadsWork?: boolean;
   /** Measures stalls and latencies for `stats`; stored data does not depend on it. */
   readonly clock: Clock;
   /** Called when background work and stalls begin and end. It must not call the engine. */

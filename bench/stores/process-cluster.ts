@@ -7,7 +7,6 @@ import { type ChildProcess, type StdioOptions, spawn, spawnSync } from "node:chi
 import fs from "node:fs";
 import type { Socket } from "node:net";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { parse, stringify } from "yaml";
 import { ClusterError } from "../../cluster/errors.ts";
 import type { KeyspaceSettings } from "../../cluster/keyspace.ts";
@@ -24,6 +23,7 @@ import { TcpProxy, type TcpProxyParts } from "../faults/tcp-proxy.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { MemoryGroups } from "../memory-group.ts";
 import { settingsWithin } from "./measured-engine.ts";
+import { nodeCommand } from "./node-command.ts";
 import type { ProviderReply, ProviderRequest } from "./process-provider.ts";
 import { uniqueRandom } from "./real-runtime.ts";
 
@@ -73,13 +73,6 @@ const COMPLAINT_LINES = 5;
 const NAME_DIGITS = 8;
 /** Matches the ports of nodes in the files of a cluster. */
 const PORT = /(?<=127\.0\.0\.1:|"port": )\d+/g;
-
-const COMMAND = fileURLToPath(
-  new URL(
-    import.meta.url.endsWith(".ts") ? "../cli/node-main.ts" : "../cli/node-main.js",
-    import.meta.url,
-  ),
-);
 
 /** Nodes may be started again from another folder. */
 function withAbsoluteModules(settings: EngineOptions["settings"]): EngineOptions["settings"] {
@@ -280,7 +273,7 @@ export async function startNodeProcess(
   }
   const own = await envOf(id);
   const log = fs.openSync(path.join(home, "log"), "a");
-  const words = [process.execPath, COMMAND, "node", "--config", settingsOf(dir, id), "--json"];
+  const words = nodeCommand(settingsOf(dir, id), nodesIn(dir).length);
   // The pipe closes with this process, and the node ends when the pipe closes.
   if (isTied) words.push("--until-eof");
   const ipc = onChild === undefined ? [] : ["ipc"];

@@ -182,7 +182,8 @@ export class NodeProcess {
     const isOfUsers = this.#keyspaces.some((keyspace) => keyspace.name === name);
     const settings = isOfUsers ? engineSettings : {};
     const options = { dir, durability, cacheBytes, settings, scratch };
-    const opened = await engine.open(completeOptions({ ...options, writeGrouping: "tick" }));
+    const serving = { writeGrouping: "tick", spreadsWork: true } as const;
+    const opened = await engine.open(completeOptions({ ...options, ...serving }));
     if (isOfUsers) this.#engines.set(name, opened);
     return opened;
   };

@@ -5,8 +5,8 @@
 import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
 import { corruption, ioError } from "../errors.ts";
+import type { EntryArena } from "../storage/entry-arena.ts";
 import type { BatchReader } from "../storage/index-cursor.ts";
-import type { EntryArena } from "../storage/key-index.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import {
   keyLengthAt,

@@ -21,6 +21,7 @@ import {
   type JobRequest,
   type JobResult,
   type JobSteps,
+  Pace,
 } from "./job.ts";
 
 export interface Background {
@@ -31,6 +32,8 @@ export interface Background {
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult>;
   /** Does now what the first job would have to wait for. */
   prepare(): void;
+  /** Applies to jobs that have begun too. At first it is `full`. */
+  setPace(pace: Pace): void;
   /** Stops at once whatever can be stopped. */
   close(): Promise<void>;
 }
@@ -66,6 +69,8 @@ export class InlineBackground implements Background {
 
   prepare(): void {}
 
+  setPace(): void {}
+
   async close(): Promise<void> {
     this.#isClosed = true;
   }
@@ -89,15 +94,16 @@ interface Pending {
 
 // Flushes are done by the first thread, which is started before the first one is due; a compaction
 // there pauses between its steps. A second thread takes the compactions, or the parts of one, for
-// which the first has no time, and is started by the first of them.
+// which the first has no time, and is started by the first of them. Work that is spread needs none.
 
 export class WorkerBackground implements Background {
-  readonly #threads = [new JobThread(), new JobThread()] as const;
+  readonly #pace = new Int32Array(new SharedArrayBuffer(4));
+  readonly #threads = [new JobThread(this.#pace), new JobThread(this.#pace)] as const;
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
-    const isSecond = job.kind === "compaction" && first.jobCount > second.jobCount;
-    const thread = isSecond ? second : first;
+    const needsTwo = job.kind === "compaction" && this.#pace[0] === Pace.full;
+    const thread = needsTwo && first.jobCount > second.jobCount ? second : first;
     return thread.run(job, onProgress);
   }
 
@@ -105,17 +111,26 @@ export class WorkerBackground implements Background {
     this.#threads[0].prepare();
   }
 
+  setPace(pace: Pace): void {
+    if (Atomics.exchange(this.#pace, 0, pace) !== pace) Atomics.notify(this.#pace, 0);
+  }
+
   async close(): Promise<void> {
     await Promise.all(this.#threads.map((thread) => thread.close()));
   }
 }
 
-class JobThread implements Background {
+class JobThread {
+  readonly #pace: Int32Array;
   #worker: Worker | undefined;
   /** Settles with the first message of the thread, or its end. */
   #loaded: Promise<void> = Promise.resolve();
   readonly #pending = new Map<number, Pending>();
   #lastNumber = 0;
+
+  constructor(pace: Int32Array) {
+    this.#pace = pace;
+  }
 
   get jobCount(): number {
     return this.#pending.size;
@@ -153,6 +168,7 @@ class JobThread implements Background {
     const worker = new Worker(new URL("./worker-thread.ts", import.meta.url), {
       name: "ringbench-lsm",
       env: environment(),
+      workerData: this.#pace,
       // A job leaves little garbage, but its buffers are freed with it: frequent collections keep
       // memory low. By default 50 MB would accumulate.
       resourceLimits: { maxYoungGenerationSizeMb: 8 },

@@ -76,6 +76,10 @@ export interface JobResult {
  */
 export type JobSteps = Generator<number | File, JobResult>;
 
+/** How jobs run: without a pause, or with rests in which other threads have the cores. */
+export const Pace = { full: 0, spread: 1 } as const;
+export type Pace = (typeof Pace)[keyof typeof Pace];
+
 export interface JobRequest {
   readonly number: number;
   readonly job: Job;

@@ -8,6 +8,7 @@
 //   5. commit     to the kernel and the device, as the level says    -> acknowledged
 // When 5 fails, 4 is undone and the log is cut, so a failed write leaves no trace.
 // In the background a full memtable becomes a table, and tables are merged (compactor.ts).
+// With `spreadsWork` that takes its time, until the next memtable is nearly full or somebody waits.
 //
 // Read path (`get`): Tree.get in tree.ts.
 //
@@ -52,6 +53,7 @@ import { type Background, InlineBackground, WorkerBackground } from "./backgroun
 import { DELETES_SKIPPED_MAX, garbageBytes, spareShare } from "./compaction-plan.ts";
 import { Compactor } from "./compactor.ts";
 import { FirstRecord } from "./first-record.ts";
+import { Pace } from "./job.ts";
 import { LsmSnapshot, SnapshotList } from "./memtable.ts";
 import { lsmProfiles } from "./profiles.ts";
 import { attachToTree } from "./reader.ts";
@@ -120,7 +122,7 @@ class Lsm implements Engine {
   readonly #tree: Tree;
   readonly #snapshots = new SnapshotList();
   readonly #background: Background;
-  /** Whether the background was told that a flush comes. */
+  /** Whether the background was told that the flush of the active memtable comes. */
   #isPrepared = false;
   readonly #ahead: SyncAhead;
   readonly #compactor: Compactor;
@@ -261,6 +263,7 @@ class Lsm implements Engine {
   /** Flushes the memtable, and merges everything into one level. */
   async compact(): Promise<void> {
     this.#assertOpen();
+    this.#background.setPace(Pace.full);
     await this.#compactor.flushAll();
     this.#assertOpen();
     if (!this.#tree.active.isEmpty) this.#roll(0);
@@ -316,6 +319,7 @@ class Lsm implements Engine {
 
   async #close(): Promise<void> {
     this.#closed = true;
+    this.#background.setPace(Pace.full);
     const { writer } = this.#tree;
     await this.#owned?.close();
     try {
@@ -347,16 +351,20 @@ class Lsm implements Engine {
       if (!this.#isPrepared && this.#tree.isNearlyFull) {
         this.#isPrepared = true;
         this.#background.prepare();
+        this.#background.setPace(Pace.full);
       }
       return true;
     }
     if (this.#tree.sealed.length >= SEALED_MAX) return false;
+    const hasTime = this.#options.spreadsWork === true && !this.#compactor.isBusy;
+    this.#background.setPace(hasTime && !this.#pressure.hasWaiting ? Pace.spread : Pace.full);
     this.#roll(length);
     return true;
   }
 
   #roll(length: number): void {
     this.#tree.roll(length);
+    this.#isPrepared = false;
     this.#syncAheadOfSeal();
     this.#measure();
     this.#compactor.kick();
@@ -389,6 +397,7 @@ class Lsm implements Engine {
     const { failure } = this.#tree.writer;
     if (failure !== undefined) throw readOnlyError(failure);
     const done = this.#pressure.wait(fill);
+    this.#background.setPace(Pace.full);
     this.#compactor.kick();
     this.#refuseVain();
     return done;

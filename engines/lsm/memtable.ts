@@ -13,7 +13,6 @@ import assert from "node:assert";
 import type { Snapshot } from "../engine.ts";
 import type { File } from "../storage/filesystem.ts";
 import { IdTable } from "../storage/id-table.ts";
-import { toShared } from "../storage/key-index.ts";
 import { compareRanges, type KeySource } from "../storage/keys.ts";
 import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import { OrderedIndex } from "../storage/ordered-index.ts";
@@ -27,6 +26,7 @@ import {
   RecordKind,
   recordBytes,
   sequenceAt,
+  toShared,
   valueLengthAt,
   viewRecordBuffer,
 } from "../storage/record.ts";

@@ -1,15 +1,15 @@
 // The thread that runs jobs: one at a time, a flush before everything else.
 //
 // A job is a long run of synchronous steps, but returns to the event loop every `TURN_BYTES`, which
-// brings new requests.
+// brings new requests. While work is spread, it rests there.
 
 import assert from "node:assert";
-import { parentPort } from "node:worker_threads";
+import { parentPort, workerData } from "node:worker_threads";
 import { ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
-import { nodeFileSystem, turn } from "../storage/machine.ts";
+import { nodeFileSystem, systemClock, turn } from "../storage/machine.ts";
 import { runJob } from "./compaction.ts";
-import { type JobReport, type JobRequest, type JobSteps, plainError } from "./job.ts";
+import { type JobReport, type JobRequest, type JobSteps, Pace, plainError } from "./job.ts";
 import { releaseShared } from "./shared-memory.ts";
 import { partsBytes } from "./table-image.ts";
 
@@ -19,6 +19,11 @@ assert(port !== null, "this file is the entry of a worker thread");
 /** The bytes of keys and values per turn of the event loop, which also reports progress. */
 const TURN_BYTES = 256 * 1024;
 
+/** Spread work has a fifth of the time; less on busy cores, where its steps last longer. */
+const REST_PER_WORK = 4;
+const REST_MS_MAX = 200;
+
+const pace = workerData as Int32Array<SharedArrayBuffer>;
 const waiting: JobRequest[] = [];
 let isWorking = false;
 
@@ -46,6 +51,11 @@ class Syncs {
   }
 }
 
+/** Returns at once at full pace, and when that begins. */
+function rest(workedNs: number): void {
+  Atomics.wait(pace, 0, Pace.spread, Math.min(REST_MS_MAX, (REST_PER_WORK * workedNs) / 1e6));
+}
+
 function takeFlush(): JobRequest | undefined {
   const at = waiting.findIndex(({ job }) => job.kind === "flush");
   return at < 0 ? undefined : waiting.splice(at, 1)[0];
@@ -60,6 +70,7 @@ async function work({ number, job }: JobRequest): Promise<number> {
     const steps: JobSteps = runJob(job, nodeFileSystem);
     const syncs = new Syncs();
     let bytes = 0;
+    let startNs = systemClock.now();
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) {
         const { image } = step.value;
@@ -77,6 +88,8 @@ async function work({ number, job }: JobRequest): Promise<number> {
       if (bytes < TURN_BYTES) continue;
       tell({ kind: "progress", number, bytes });
       bytes = 0;
+      rest(systemClock.now() - startNs);
+      startNs = systemClock.now();
       await turn();
       if (job.kind === "flush") continue;
       for (let flush = takeFlush(); flush !== undefined; flush = takeFlush()) await work(flush);

@@ -15,7 +15,7 @@
 //  I5. Page 0 is never used, so that place 0 means none.
 
 import assert from "node:assert";
-import { toShared } from "../storage/key-index.ts";
+import { toShared } from "../storage/record.ts";
 
 const HEADER_BYTES = 12;
 const KEY_MASK = 0xffff;

@@ -14,7 +14,7 @@
 //      of the version. Other threads are told of a new table before it or its records change.
 
 import assert from "node:assert";
-import { toShared } from "../storage/key-index.ts";
+import { toShared } from "../storage/record.ts";
 import type { HotRecords } from "./hot-records.ts";
 
 const TABLE_SLOTS = 4096;

@@ -20,8 +20,8 @@
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
 import { ignoreIoErrors, ioError } from "../errors.ts";
+import type { EntryArena } from "../storage/entry-arena.ts";
 import type { File } from "../storage/filesystem.ts";
-import type { EntryArena } from "../storage/key-index.ts";
 import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import { encodeRecord, newRecordBuffer, RecordKind, recordBytes } from "../storage/record.ts";

@@ -8,8 +8,8 @@
 import type { EngineStats, ScanChunk } from "../engine.ts";
 import { corruption, ioError } from "../errors.ts";
 import { FlatChunk } from "../scan.ts";
+import type { EntryArena } from "../storage/entry-arena.ts";
 import type { BatchReader } from "../storage/index-cursor.ts";
-import type { EntryArena } from "../storage/key-index.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import type { Clock } from "../storage/machine.ts";
 import {

@@ -23,8 +23,8 @@
 // table that has grown since; it has all keys that it had, and the newer ones come with the news.
 
 import assert from "node:assert";
-import { compareRanges, type KeySource } from "./keys.ts";
-import { copyBytes, hashKey } from "./record.ts";
+import { EntryArena, type NewPage } from "./entry-arena.ts";
+import { hashKey, toShared } from "./record.ts";
 
 const LOAD_MAX = 0.85;
 const GROWTH = 1.33;
@@ -50,7 +50,7 @@ export type IndexChange =
       readonly cells: number;
       readonly slots: Uint32Array;
     }
-  | { readonly kind: "page"; readonly number: number; readonly words: Uint32Array };
+  | NewPage;
 
 export type TellChange = (change: IndexChange) => void;
 
@@ -317,13 +317,6 @@ export class KeyIndex {
   }
 }
 
-/** A copy in memory that other threads can read too. */
-export function toShared(words: Uint32Array): Uint32Array {
-  const shared = new Uint32Array(new SharedArrayBuffer(words.byteLength));
-  shared.set(words);
-  return shared;
-}
-
 /** Makes a table with room for slightly more than `count` keys. */
 function newTable(depth: number, count: number): Table {
   const table = { slots: NO_SLOTS, capacity: 0, depth, count: 0, limit: 0 };
@@ -351,252 +344,4 @@ function place({ slots, capacity }: Table, hash: number, id: number): void {
   }
   slots[at] = hash;
   slots[at + 1] = id;
-}
-
-// Stores keys and their words in pages of typed arrays, without an object per key.
-//
-// The id of an entry is its position, since it never moves and is never reused.
-//
-//   page  := entry*
-//   entry := length: u8, a: u24, b: u32, c: u32, [keyLength: u32], key, padding to a multiple of 4
-//
-// `keyLength` is present if `length` is 255, which stands for all keys of 255 bytes and more. The
-// words are next to the key because a lookup needs both: one cache miss instead of two.
-//
-// Invariants:
-//  I5. An id counts units of 4 bytes: 16 GiB of entries at most. Id 0 is never given out.
-//  I6. An entry never spans two pages.
-//  I7. Word `a` is 0 to WORD_A_MAX; `b` and `c` are any 32 bits.
-//  I9. In shared memory, word `a` is WORD_A_BUSY while `b` and `c` change, so that no other thread
-//      reads words that do not belong together.
-//  I8. All pages but the first are of PAGE_UNITS. The first begins small and doubles, so that a
-//      store of few keys is opened quickly and takes little memory.
-
-const PAGE_BITS = 18; // in units of 4 bytes: pages of 1 MiB
-const PAGE_UNITS = 1 << PAGE_BITS;
-const PAGE_MASK = PAGE_UNITS - 1;
-/** The first page has room for more than a hundred short keys: 4 KiB. */
-const FIRST_PAGE_UNITS = 1 << 10;
-const PAGES_MAX = 2 ** (32 - PAGE_BITS);
-const WORD_A_BITS = 24;
-const WORD_A_BUSY = 2 ** WORD_A_BITS - 1;
-const WORD_A_MAX = WORD_A_BUSY - 1;
-/** Keys from this length on have their length in a separate word. */
-const LONG_KEY = 255;
-/** The words before the key, without the length of a long key. */
-const HEAD_UNITS = 3;
-
-export class EntryArena implements KeySource {
-  readonly #bytes: Uint8Array[] = [];
-  readonly #words: Uint32Array[] = [];
-  /** Next free unit in the last page, and the units of that page. */
-  #nextUnit = 0;
-  #lastUnits = 0;
-  /** The first unused unit of each page but the last. */
-  readonly #pageEnds: number[] = [];
-  #tell: TellChange | undefined;
-
-  /** Moves all pages to shared memory. */
-  share(tell: TellChange): void {
-    this.#tell = tell;
-    for (const [number, words] of this.#words.entries()) {
-      const isLast = number === this.#words.length - 1;
-      const shared = new Uint32Array(new SharedArrayBuffer(4 * PAGE_UNITS));
-      shared.set(words);
-      this.#words[number] = shared;
-      this.#bytes[number] = new Uint8Array(shared.buffer);
-      if (isLast) this.#lastUnits = PAGE_UNITS;
-    }
-  }
-
-  describe(tell: TellChange): void {
-    for (const [number, words] of this.#words.entries()) tell({ kind: "page", number, words });
-  }
-
-  /** Reads a page of another thread. */
-  follow(number: number, words: Uint32Array): void {
-    this.#words[number] = words;
-    this.#bytes[number] = new Uint8Array(words.buffer);
-  }
-
-  /**
-   * Copies the words of an entry, which another thread may change, to `into`. Returns false if it
-   * is changing them.
-   */
-  readShared(id: number, into: Uint32Array): boolean {
-    const words = this.#words[id >>> PAGE_BITS]!;
-    const at = id & PAGE_MASK;
-    const first = Atomics.load(words, at);
-    const second = Atomics.load(words, at + 1);
-    into[0] = first >>> 8;
-    into[1] = second;
-    into[2] = Atomics.load(words, at + 2);
-    if (into[0] === WORD_A_BUSY) return false;
-    // A new value in the same file leaves `a` as it was, but never `b`.
-    return Atomics.load(words, at + 1) === second && Atomics.load(words, at) === first;
-  }
-
-  /** The memory of the pages in bytes. */
-  get memoryBytes(): number {
-    return (Math.max(0, this.#bytes.length - 1) * PAGE_UNITS + this.#lastUnits) * 4;
-  }
-
-  /** Copies the key `bytes[start..start + length)`, with words 0, 0, 0; returns its id. */
-  add(bytes: Uint8Array, start: number, length: number): number {
-    const isLong = length >= LONG_KEY;
-    const keyUnit = isLong ? HEAD_UNITS + 1 : HEAD_UNITS;
-    const units = keyUnit + ((length + 3) >>> 2);
-    if (this.#nextUnit + units > this.#lastUnits) this.#makeRoom(units);
-    const pageNumber = this.#bytes.length - 1;
-    const page = this.#bytes[pageNumber]!;
-    const words = this.#words[pageNumber]!;
-    const unit = this.#nextUnit;
-    words[unit] = isLong ? LONG_KEY : length;
-    if (isLong) words[unit + HEAD_UNITS] = length;
-    const to = (unit + keyUnit) << 2;
-    copyBytes(bytes, start, length, page, to);
-    this.#nextUnit = unit + units;
-    assert(this.#nextUnit <= PAGE_UNITS, "I6: an entry ends in the page where it starts");
-    return pageNumber * PAGE_UNITS + unit;
-  }
-
-  a(id: number): number {
-    return this.#words[id >>> PAGE_BITS]![id & PAGE_MASK]! >>> 8;
-  }
-
-  b(id: number): number {
-    return this.#words[id >>> PAGE_BITS]![(id & PAGE_MASK) + 1]!;
-  }
-
-  c(id: number): number {
-    return this.#words[id >>> PAGE_BITS]![(id & PAGE_MASK) + 2]!;
-  }
-
-  set(id: number, a: number, b: number, c: number): void {
-    assert(a <= WORD_A_MAX, "I7: word a has 24 bits");
-    const page = this.#words[id >>> PAGE_BITS]!;
-    const at = id & PAGE_MASK;
-    const first = (page[at]! & 0xff) | (a << 8);
-    if (this.#tell !== undefined) Atomics.store(page, at, page[at]! | (WORD_A_BUSY << 8));
-    page[at + 1] = b;
-    page[at + 2] = c;
-    if (this.#tell === undefined) page[at] = first;
-    else Atomics.store(page, at, first);
-  }
-
-  /** Returns whether the entry's key is `bytes[start..start + length)`. */
-  keyEquals(id: number, bytes: Uint8Array, start: number, length: number): boolean {
-    if (this.keyLength(id) !== length) return false;
-    const page = this.#bytes[id >>> PAGE_BITS]!;
-    const from = this.keyStart(id);
-    for (let i = 0; i < length; i++) if (page[from + i] !== bytes[start + i]) return false;
-    return true;
-  }
-
-  keyLength(id: number): number {
-    const words = this.#words[id >>> PAGE_BITS]!;
-    const at = id & PAGE_MASK;
-    const length = words[at]! & 0xff;
-    return length < LONG_KEY ? length : words[at + HEAD_UNITS]!;
-  }
-
-  /** The page that holds the key, for `keyStart`. */
-  keyPage(id: number): Uint8Array {
-    return this.#bytes[id >>> PAGE_BITS]!;
-  }
-
-  /** Returns the offset of the key's first byte in `keyPage`, a multiple of 4. */
-  keyStart(id: number): number {
-    const at = id & PAGE_MASK;
-    const isLong = (this.#words[id >>> PAGE_BITS]![at]! & 0xff) === LONG_KEY;
-    return (at + (isLong ? HEAD_UNITS + 1 : HEAD_UNITS)) << 2;
-  }
-
-  /** Returns a view of the key, which never changes or moves, but keeps its page in memory. */
-  keyView(id: number): Uint8Array {
-    const start = this.keyStart(id);
-    return this.keyPage(id).subarray(start, start + this.keyLength(id));
-  }
-
-  /** Returns below 0, 0 or above 0 if the entry's key sorts before, at or after `key`. */
-  compareKey(id: number, key: Uint8Array): number {
-    return compareRanges(
-      this.keyPage(id),
-      this.keyStart(id),
-      this.keyLength(id),
-      key,
-      0,
-      key.length,
-    );
-  }
-
-  /** Compares the keys of two entries in the same way. */
-  compareEntries(left: number, right: number): number {
-    return compareRanges(
-      this.keyPage(left),
-      this.keyStart(left),
-      this.keyLength(left),
-      this.keyPage(right),
-      this.keyStart(right),
-      this.keyLength(right),
-    );
-  }
-
-  /** Returns bytes `from` to `from` + 3 of the key as a big-endian number, padded with zeros. */
-  keyWord(id: number, from: number): number {
-    const page = this.keyPage(id);
-    const start = this.keyStart(id);
-    const length = this.keyLength(id);
-    let word = 0;
-    for (let i = from; i < from + 4; i++) word = word * 256 + (i < length ? page[start + i]! : 0);
-    return word;
-  }
-
-  /** Iterates over all ids in the order of `add`, including those added meanwhile. */
-  *ids(): Generator<number> {
-    for (let pageNumber = 0; pageNumber < this.#bytes.length; pageNumber++) {
-      let unit = pageNumber === 0 ? 1 : 0;
-      while (unit < (this.#pageEnds[pageNumber] ?? this.#nextUnit)) {
-        const id = pageNumber * PAGE_UNITS + unit;
-        yield id;
-        unit = (this.keyStart(id) + this.keyLength(id) + 3) >>> 2;
-      }
-    }
-  }
-
-  /** Returns all ids as an array; `count` is their number. */
-  allIds(count: number): Uint32Array {
-    const ids = new Uint32Array(count);
-    let filled = 0;
-    for (const id of this.ids()) ids[filled++] = id;
-    assert(filled === count, "every entry has an id");
-    return ids;
-  }
-
-  /** Room for an entry of so many units at `#nextUnit`. */
-  #makeRoom(units: number): void {
-    if (this.#bytes.length === 0) this.#nextUnit = 1;
-    const mayGrow = this.#bytes.length <= 1 && this.#tell === undefined;
-    if (mayGrow && this.#nextUnit + units <= PAGE_UNITS) {
-      let size = Math.max(this.#lastUnits, FIRST_PAGE_UNITS);
-      while (size < this.#nextUnit + units) size *= 2;
-      const words = new Uint32Array(size);
-      words.set(this.#words[0] ?? []);
-      this.#setPage(0, words);
-      return;
-    }
-    assert(this.#bytes.length < PAGES_MAX, "I5: more than 16 GiB of keys");
-    if (this.#bytes.length > 0) this.#pageEnds.push(this.#nextUnit);
-    const number = this.#bytes.length;
-    const words = new Uint32Array(PAGE_UNITS);
-    this.#setPage(number, this.#tell === undefined ? words : toShared(words));
-    this.#nextUnit = number === 0 ? 1 : 0;
-    this.#tell?.({ kind: "page", number, words: this.#words[number]! });
-  }
-
-  #setPage(pageNumber: number, words: Uint32Array): void {
-    this.#words[pageNumber] = words;
-    this.#bytes[pageNumber] = new Uint8Array(words.buffer);
-    this.#lastUnits = words.length;
-  }
 }

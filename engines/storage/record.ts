@@ -54,6 +54,13 @@ export function viewRecordBuffer(memory: ArrayBufferLike): RecordBuffer {
   return { words: new Uint32Array(memory), bytes: new Uint8Array(memory), memory };
 }
 
+/** A copy in memory that other threads can read too. */
+export function toShared(words: Uint32Array): Uint32Array {
+  const shared = new Uint32Array(new SharedArrayBuffer(words.byteLength));
+  shared.set(words);
+  return shared;
+}
+
 /** Returns the buffer itself if other threads can read it, and else a copy that they can. */
 export function toSharedBuffer(buffer: RecordBuffer): RecordBuffer {
   if (buffer.words.buffer instanceof SharedArrayBuffer) return buffer;

@@ -1,0 +1,67 @@
+// Goal: background work is spread only where that is asked for, and only while it has time.
+
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import type { Engine } from "../../../engines/engine.ts";
+import { WorkerBackground } from "../../../engines/lsm/background.ts";
+import { Pace } from "../../../engines/lsm/job.ts";
+import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { bytes, inTempDir } from "../support/stores.ts";
+import { openTiny } from "./tiny-levels.ts";
+
+/** The memtable takes about 60 of these. */
+const VALUE = new Uint8Array(1000);
+
+/** Writes until the first flush has begun. It cannot end before the event loop turns. */
+async function duringFlush(
+  spreadsWork: boolean,
+  use: (engine: Engine, pace: () => Pace | undefined) => unknown,
+): Promise<void> {
+  const setPace = vi.spyOn(WorkerBackground.prototype, "setPace");
+  onTestFinished(() => setPace.mockRestore());
+  await inTempDir(async (dir) => {
+    let isFlushing = false;
+    const onEvent = () => {
+      isFlushing = true;
+    };
+    const engine = await openTiny(nodeFileSystem, {
+      dir,
+      background: "worker",
+      spreadsWork,
+      onEvent,
+    });
+    for (let i = 0; !isFlushing; i++) engine.put(bytes(`key ${i}`), VALUE);
+    try {
+      await use(engine, () => setPace.mock.lastCall?.[0]);
+    } finally {
+      await engine.close();
+    }
+  });
+}
+
+describe("the pace of lsm", () => {
+  it("is full by default", async () => {
+    await duringFlush(false, (_, pace) => expect(pace()).toBe(Pace.full));
+  });
+
+  it("is spread until the next memtable is nearly full", async () => {
+    await duringFlush(true, (engine, pace) => {
+      for (let i = 0; i < 30; i++) engine.put(bytes(`more ${i}`), VALUE);
+      expect(pace()).toBe(Pace.spread);
+      for (let i = 0; i < 22; i++) expect(engine.put(bytes(`last ${i}`), VALUE)).toBeUndefined();
+      expect(pace()).toBe(Pace.full);
+    });
+  });
+
+  it.each<[string, (engine: Engine) => unknown]>([
+    ["a write that waits", (engine) => engine.put(bytes("large"), new Uint8Array(70_000))],
+    ["compact", (engine) => engine.compact()],
+    ["close", (engine) => engine.close()],
+  ])("is full for %s", async (_name, call) => {
+    await duringFlush(true, async (engine, pace) => {
+      expect(pace()).toBe(Pace.spread);
+      const done = call(engine);
+      expect(pace()).toBe(Pace.full);
+      await done;
+    });
+  });
+});
