@@ -17,6 +17,12 @@ import type { TableNews } from "./hot-table.ts";
 import { type HotNews, ValuePool } from "./hot-values.ts";
 
 const TRIES = 4;
+/**
+ * ARM may delay plain reads past a later atomic one, but not past an atomic store and the atomic
+ * read that follows it (Arm ARM, "Load-Acquire, Store-Release"). x86 keeps reads in order anyway
+ * (Intel SDM, volume 3, "Reads are not reordered with other reads").
+ */
+const NEEDS_FENCE = process.arch !== "x64";
 
 export class HotReader {
   readonly #records: HotRecords;
@@ -49,9 +55,7 @@ export class HotReader {
       const before = Atomics.load(version, 0);
       if ((before & 1) === 1) continue;
       const value = this.#find(slots, hash, key);
-      // ARM may delay plain reads past a later atomic one, but not past an atomic store and the
-      // atomic read that follows it (Arm ARM, "Load-Acquire, Store-Release").
-      Atomics.store(this.#fence, 0, 0);
+      if (NEEDS_FENCE) Atomics.store(this.#fence, 0, 0);
       if (Atomics.load(version, 0) === before) return value;
     }
     return undefined;

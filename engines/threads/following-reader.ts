@@ -35,7 +35,7 @@ export abstract class FollowingReader<News> {
   readonly #owner: OwnerLink;
   readonly #control: Int32Array;
   #newsSeen = -1;
-  #batch = 0;
+  #changesSeen = -1;
   /** Cursors and snapshots so far. */
   #opened = 0;
   #isClosed = false;
@@ -95,8 +95,10 @@ export abstract class FollowingReader<News> {
 
   /** Steps 1 and 3: reads are of one state if this was true before, and `isCurrent` after them. */
   #follows(): boolean {
-    this.#batch = Atomics.load(this.#control, Control.batch);
-    if ((this.#batch & 1) === 1) return false;
+    const changes = Atomics.load(this.#control, Control.changes);
+    if ((changes & 1) === 1) return false;
+    if (changes === this.#changesSeen) return true;
+    this.#changesSeen = changes;
     const news = Atomics.load(this.#control, Control.news);
     if (news !== this.#newsSeen) {
       this.#owner.receive();
@@ -106,10 +108,7 @@ export abstract class FollowingReader<News> {
   }
 
   #isCurrent(): boolean {
-    return (
-      Atomics.load(this.#control, Control.batch) === this.#batch &&
-      Atomics.load(this.#control, Control.news) === this.#newsSeen
-    );
+    return Atomics.load(this.#control, Control.changes) === this.#changesSeen;
   }
 
   #tryRead(key: Uint8Array): Uint8Array | undefined | typeof AGAIN {

@@ -56,8 +56,11 @@ export type OwnerRequest =
   /** The thread reads much of a part of the store, which the engine has numbered. */
   | { readonly kind: "hot"; readonly part: number };
 
-/** Places in `EngineHandle.control`: grows with each piece of news, and is odd during a batch. */
-export const Control = { news: 0, batch: 1 } as const;
+/**
+ * Places in `EngineHandle.control`. `news` counts pieces of news. `changes` grows with those and
+ * with batches, and is odd during a batch: while it stays, a reader needs to load nothing else.
+ */
+export const Control = { news: 0, changes: 1 } as const;
 
 export interface OwnerAnswer {
   /** Without one, the request was done. */
@@ -134,6 +137,7 @@ export class OwnedEngine {
   readonly tell = (news: unknown): void => {
     for (const { port } of this.#sessions) port.postMessage({ news } satisfies OwnerMessage);
     Atomics.add(this.#control, Control.news, 1);
+    Atomics.add(this.#control, Control.changes, 2);
   };
 
   /** Begins the writes that other threads have posted. */
@@ -155,11 +159,11 @@ export class OwnedEngine {
 
   /** Runs a change that other threads must see as a whole or not at all; also within another. */
   readonly atomically = (change: () => void): void => {
-    if (this.#changes++ === 0) Atomics.add(this.#control, Control.batch, 1);
+    if (this.#changes++ === 0) Atomics.add(this.#control, Control.changes, 1);
     try {
       change();
     } finally {
-      if (--this.#changes === 0) Atomics.add(this.#control, Control.batch, 1);
+      if (--this.#changes === 0) Atomics.add(this.#control, Control.changes, 1);
     }
   };
 
