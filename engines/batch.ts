@@ -25,9 +25,9 @@ const EMPTY = new Uint8Array(0);
 const LOOP_BYTES_MAX = 64;
 
 /** The operations of a batch as plain data, for another thread. */
-export interface PackedBatch {
-  readonly bytes: Uint8Array;
-  readonly ends: Uint32Array;
+export interface PackedBatch<Memory extends ArrayBufferLike = ArrayBuffer> {
+  readonly bytes: Uint8Array<Memory>;
+  readonly ends: Uint32Array<Memory>;
 }
 
 export class WriteBatch implements Batch {
@@ -142,7 +142,7 @@ export class WriteBatch implements Batch {
   }
 
   /** Replaces the operations by a copy of the packed ones. */
-  load({ bytes, ends }: PackedBatch): this {
+  load({ bytes, ends }: PackedBatch<ArrayBufferLike>): this {
     this.clear();
     if (bytes.length > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(bytes.length);
     if (ends.length > this.#ends.length) this.#ends = new Uint32Array(ends.length);

@@ -404,6 +404,7 @@ class Lsm implements Engine {
   }
 
   #onProgress(bytes: number): void {
+    if (!this.#compactor.isBusy) this.#background.setPace(Pace.full);
     if (bytes === 0) this.#measure();
     else this.#pressure.credit(bytes);
     this.#pressure.resume((batch) => {
@@ -437,8 +438,10 @@ class Lsm implements Engine {
   readonly #writeEach = (writes: WriteBatch): MaybePromise<void> => {
     this.#assertOpen();
     const { writer } = this.#tree;
-    const isOne = writer.sharesCommits && writes.count > 0 && this.#admits(writes.recordBytes());
-    if (!isOne) return writeEach(this, writes);
+    const length = writes.recordBytes();
+    // A batch that does not fit would seal the memtable early, or get a larger one.
+    const isOne = writer.sharesCommits && length > 0 && this.#tree.hasRoom(length);
+    if (!isOne || !this.#admits(length)) return writeEach(this, writes);
     this.#appendAll(writes);
     return writer.commit();
   };

@@ -128,7 +128,7 @@ export class LogWriter {
     return this.#failure;
   }
 
-  /** Whether writes of one tick share a commit, and so lose nothing by being one batch. */
+  /** Whether the writes of one tick share a commit, as those of a batch do. */
   get sharesCommits(): boolean {
     const { durability, writeGrouping } = this.#options;
     return durability === "os" ? writeGrouping === "tick" : durability !== "sync";

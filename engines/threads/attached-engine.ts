@@ -253,6 +253,8 @@ export class OwnerLink implements Writer {
     else waiting.reject(new EngineError(error.code as EngineErrorCode, error.message));
     if (!this.#isPosted) return;
     this.#isPosted = false;
+    // An error comes by message, and leaves the wait at the mailbox open.
+    if (error !== undefined) this.#mailbox.answer();
     if (this.#turn !== undefined) queueMicrotask(this.#endTurn);
   }
 

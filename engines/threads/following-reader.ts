@@ -98,12 +98,12 @@ export abstract class FollowingReader<News> {
     const changes = Atomics.load(this.#control, Control.changes);
     if ((changes & 1) === 1) return false;
     if (changes === this.#changesSeen) return true;
-    this.#changesSeen = changes;
     const news = Atomics.load(this.#control, Control.news);
     if (news !== this.#newsSeen) {
       this.#owner.receive();
       this.#newsSeen = news;
     }
+    this.#changesSeen = changes;
     return true;
   }
 

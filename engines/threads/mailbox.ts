@@ -47,7 +47,7 @@ export class Mailbox {
   }
 
   /** Returns the batch that was posted since the last call, if any, as a view until `answer`. */
-  take(): PackedBatch | undefined {
+  take(): PackedBatch<SharedArrayBuffer> | undefined {
     const posted = Atomics.load(this.#head, Place.posted);
     if (posted === this.#number) return undefined;
     this.#number = posted;
@@ -57,7 +57,7 @@ export class Mailbox {
     };
   }
 
-  /** Says that the batch that was taken last is done. */
+  /** Says that the last batch is done. */
   answer(): void {
     this.#tell(Place.answered);
   }

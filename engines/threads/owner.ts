@@ -304,10 +304,16 @@ class Session {
 /** Does the writes one after the other. */
 export function writeEach(engine: Engine, writes: WriteBatch): MaybePromise<void> {
   const waiting: Promise<void>[] = [];
-  writes.forEach((key, value) => {
-    const done = value === undefined ? engine.delete(key) : engine.put(key, value);
-    if (done !== undefined && done !== waiting.at(-1)) waiting.push(done);
-  });
+  try {
+    writes.forEach((key, value) => {
+      const done = value === undefined ? engine.delete(key) : engine.put(key, value);
+      if (done !== undefined && done !== waiting.at(-1)) waiting.push(done);
+    });
+  } catch (error) {
+    // All get this error. Earlier writes may fail too, which must not end the process.
+    for (const done of waiting) done.catch(() => {});
+    throw error;
+  }
   return waiting.length <= 1 ? waiting[0] : Promise.all(waiting).then(() => {});
 }
 

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { WorkerBackground } from "../../../engines/lsm/background.ts";
 import { Pace } from "../../../engines/lsm/job.ts";
-import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
@@ -48,6 +48,13 @@ describe("the pace of lsm", () => {
       for (let i = 0; i < 30; i++) engine.put(bytes(`more ${i}`), VALUE);
       expect(pace()).toBe(Pace.spread);
       for (let i = 0; i < 22; i++) expect(engine.put(bytes(`last ${i}`), VALUE)).toBeUndefined();
+      expect(pace()).toBe(Pace.full);
+    });
+  });
+
+  it("is full again when the work is done", async () => {
+    await duringFlush(true, async (engine, pace) => {
+      while (engine.stats().levels![0]!.files === 0) await turn();
       expect(pace()).toBe(Pace.full);
     });
   });

@@ -7,6 +7,7 @@ import { describe, expect, test, vi } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
+import { LogImage } from "../../../engines/lsm/memtable.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { turn } from "../../../engines/storage/machine.ts";
 import { Mailbox } from "../../../engines/threads/mailbox.ts";
@@ -96,6 +97,35 @@ test("a write that fails at once or later gets its error, and the next one works
     const { ends } = await startWriter(engine, steps);
     expect(await ends).toEqual(["0 ENGINE_READ_ONLY", "1 ENGINE_IO", "2", "3"]);
     expect(await textOf(engine, "a")).toBe("4");
+  });
+});
+
+test("writes of one turn that fail in both ways leave no rejection unhandled", async () => {
+  await withEngine("hashlog", {}, async (engine) => {
+    const error = new EngineError("ENGINE_NO_SPACE", "planted");
+    const { put } = engine;
+    // A mock would handle the rejection itself.
+    engine.put = () => {
+      engine.put = () => {
+        engine.put = put;
+        throw error;
+      };
+      return Promise.reject(error);
+    };
+    const steps = ["a", "b"].map((key) => ({ put: key, value: "1" }));
+    const { ends } = await startWriter(engine, steps);
+    expect(await ends).toEqual(["0 ENGINE_NO_SPACE", "1 ENGINE_NO_SPACE"]);
+  });
+});
+
+test("many writes of one turn do not get a larger memtable in lsm", async () => {
+  const memtableBytes = 2 ** 18;
+  await withEngine("lsm", { settings: { memtableBytes } }, async (engine) => {
+    const steps = Array.from({ length: 300 }, (_, i) => ({ put: `${i}`, value: "v".repeat(1000) }));
+    const made = vi.spyOn(LogImage, "ofSize");
+    await (await startWriter(engine, steps)).ends;
+    expect(made.mock.calls).toEqual([[memtableBytes]]);
+    made.mockRestore();
   });
 });
 
