@@ -151,7 +151,8 @@ export class ClientTarget extends StoreTarget {
     }
     if (this.#readsOfSiblings > 0) {
       const most = `at most ${this.#siblingsMax} of a key`;
-      notes.push(`${this.#readsOfSiblings} reads found several siblings, ${most}`);
+      const reads = this.#readsOfSiblings === 1 ? "1 read" : `${this.#readsOfSiblings} reads`;
+      notes.push(`${reads} found several siblings, ${most}`);
     }
     if (this.#outrun > 0) {
       notes.push(`${this.#outrun} updates read again, since another client had come between`);

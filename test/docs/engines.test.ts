@@ -26,6 +26,7 @@ function cellsOf(supports: Capabilities): string[] {
     yes(supports.snapshot),
     yes(supports.checkpoint),
     yes(supports.compact),
+    { all: "all", readers: "one", none: "cannot be shared" }[supports.threads ?? "none"],
   ];
 }
 

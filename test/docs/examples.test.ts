@@ -99,6 +99,11 @@ test("the programs of docs/programs.md ask a cluster, and are one", async () => 
   }
 });
 
+test("the program of docs/engines.md writes in one thread, and reads in another", () => {
+  const [code] = programsIn("docs/engines.md");
+  expect(runProgram(code!)).toBe("hello\n");
+});
+
 test("the program of docs/own-engine.md judges an engine", () => {
   const [code] = programsIn("docs/own-engine.md");
   expect(runProgram(code!)).toMatch(/^errors: .*\n[\s\S]*\n0 \[\]\n$/);
