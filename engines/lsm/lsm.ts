@@ -38,6 +38,7 @@ import { EngineError, ioError, readOnlyError } from "../errors.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
+import { FETCHED_KEYS_MAX } from "../storage/key-index.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import {
   checkLimits,
@@ -129,8 +130,7 @@ class Lsm implements Engine {
   readonly #pressure: BackPressure;
   readonly #counters: LsmCounters = { userBytesWritten: 0, userBytesRead: 0, scanBytesRead: 0 };
   readonly #first: FirstRecord;
-  /** Of some keys of a batch: few enough for their slots to stay in the cache of the processor. */
-  readonly #hashes = new Uint32Array(128);
+  readonly #hashes = new Uint32Array(FETCHED_KEYS_MAX);
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
   #closed = false;

@@ -19,7 +19,7 @@ assert(port !== null, "this file is the entry of a worker thread");
 /** The bytes of keys and values per turn of the event loop, which also reports progress. */
 const TURN_BYTES = 256 * 1024;
 
-/** Spread work has a fifth of the time; less on busy cores, where its steps last longer. */
+/** Spread work has a fifth of the time. On busy cores its steps last longer, and so its rests. */
 const REST_PER_WORK = 4;
 const REST_MS_MAX = 200;
 
