@@ -6,7 +6,8 @@
 
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
-import type { LogTailOptions, LogWriter } from "../storage/log-writer.ts";
+import type { LogTailOptions } from "../storage/log-options.ts";
+import type { LogWriter } from "../storage/log-writer.ts";
 import {
   newRecordBuffer,
   newSharedRecordBuffer,

@@ -30,10 +30,10 @@
 
 import assert from "node:assert";
 import type { WriteBatch } from "../batch.ts";
-import type { Durability, MaybePromise } from "../engine.ts";
+import type { MaybePromise } from "../engine.ts";
 import { type EngineError, ioError, readOnlyError } from "../errors.ts";
-import { CommitGroups } from "./commit-groups.ts";
 import type { File } from "./filesystem.ts";
+import type { LogBufferOptions, LogWriterOptions, OtherWriters } from "./log-options.ts";
 import {
   encodePacked,
   encodeUnsealed,
@@ -48,46 +48,6 @@ import {
 } from "./record.ts";
 
 const EMPTY = new Uint8Array(0);
-
-/** How records in memory are treated; by default they are only written. */
-export interface LogTailOptions {
-  /** Records that are not written yet may be changed by `update`. Default false. */
-  readonly updatesInPlace?: boolean;
-  /**
-   * Called when the first `used` bytes of the buffer are written, at `start` of the file. The log
-   * continues in the returned buffer: this one, the default, or another of at least `bufferBytes`.
-   */
-  readonly onBufferFull?: (
-    fileId: number,
-    start: number,
-    used: number,
-    buffer: RecordBuffer,
-  ) => RecordBuffer;
-}
-
-interface LogBufferOptions extends LogTailOptions {
-  /** The size of the buffer, and of the tail that is read from memory; a multiple of 4. */
-  readonly bufferBytes: number;
-}
-
-interface LogWriterOptions extends LogBufferOptions {
-  readonly durability: Durability;
-  readonly writeGrouping: "one" | "tick";
-  /** EngineOptions.scratch. */
-  readonly scratch?: boolean | undefined;
-  /** Called to undo the index changes of all records since the last successful commit. */
-  readonly onRollback: () => void;
-  /** Called when the records so far can no longer be rolled back. */
-  readonly onCommit: () => void;
-}
-
-/** The writers in other threads, which share the groups of this one. */
-interface OtherWriters {
-  /** Appends what they have sent. */
-  collect(): void;
-  /** Resolves when they have had time to join a group, so that all share one sync. */
-  gather(): Promise<void>;
-}
 
 export class LogWriter {
   readonly #options: LogWriterOptions;
@@ -552,5 +512,65 @@ class LogBuffer {
     const { onBufferFull } = this.#options;
     if (onBufferFull === undefined || this.used === 0) return;
     this.records = onBufferFull(this.fileId, this.start, this.used, this.records);
+  }
+}
+
+// The writers that wait, in groups that share one promise. At most one is open. Groups are
+// acknowledged in the order in which they were closed.
+
+type Group = PromiseWithResolvers<void>;
+
+class CommitGroups {
+  #open: Group | undefined;
+  #written: Group[] = [];
+
+  /** Whether no writer waits. */
+  get isEmpty(): boolean {
+    return this.#open === undefined && this.#written.length === 0;
+  }
+
+  get hasWritten(): boolean {
+    return this.#written.length > 0;
+  }
+
+  /** Returns the promise of the open group; `onFirst` runs if this call opens it. */
+  join(onFirst: () => void): Promise<void> {
+    if (this.#open === undefined) {
+      this.#open = Promise.withResolvers<void>();
+      onFirst();
+    }
+    return this.#open.promise;
+  }
+
+  /** Closes the open group, whose records are written. */
+  close(): void {
+    if (this.#open === undefined) return;
+    this.#written.push(this.#open);
+    this.#open = undefined;
+    assert(this.#written.length > 0, "a closed group waits behind those before it");
+  }
+
+  /** Rejects the writers of the open group, whose records could not be written. */
+  refuseOpen(error: EngineError): void {
+    this.#open?.reject(error);
+    this.#open = undefined;
+  }
+
+  /** Returns the closed groups, oldest first, to the caller that acknowledges them. */
+  takeWritten(): readonly Group[] {
+    const groups = this.#written;
+    this.#written = [];
+    return groups;
+  }
+
+  /** Acknowledges every closed group, in order. */
+  settle(): void {
+    for (const group of this.takeWritten()) group.resolve();
+  }
+
+  /** Rejects all waiting writers, since writing has ended. */
+  refuseAll(error: EngineError): void {
+    for (const group of this.takeWritten()) group.reject(error);
+    this.refuseOpen(error);
   }
 }

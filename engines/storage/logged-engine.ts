@@ -35,8 +35,9 @@ import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import type { FolderLock } from "./filesystem.ts";
 import { type BatchReader, IndexCursor, type ReadRecord } from "./index-cursor.ts";
 import { FETCHED_KEYS_MAX } from "./key-index.ts";
+import type { LogTailOptions } from "./log-options.ts";
 import type { FileNews } from "./log-reader.ts";
-import { type LogTailOptions, LogWriter } from "./log-writer.ts";
+import { LogWriter } from "./log-writer.ts";
 import { OrderedIndex } from "./ordered-index.ts";
 import {
   checkLimits,
