@@ -171,7 +171,7 @@ class JobThread {
       workerData: this.#pace,
       // A job leaves little garbage, but its buffers are freed with it: frequent collections keep
       // memory low. By default 50 MB would accumulate.
-      resourceLimits: { maxYoungGenerationSizeMb: 8 },
+      resourceLimits: { maxYoungGenerationSizeMb: 3 },
     });
     this.#loaded = new Promise((resolve) => {
       worker.once("message", () => resolve()).once("exit", () => resolve());

@@ -101,7 +101,11 @@ function writtenBytes(tables: readonly TableFacts[]): number {
   }, 0);
 }
 
-const AHEAD_BYTES = 512 * 1024;
+/**
+ * Each input has a buffer of this size, which stays as garbage long after the job: with 512 KiB a
+ * store took 50 MB more, and was no faster.
+ */
+const AHEAD_BYTES = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 function* runCompaction(job: CompactionJob, fileSystem: FileSystem): JobSteps {

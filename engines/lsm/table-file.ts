@@ -32,7 +32,10 @@ const TYPE_LZ4 = 1;
 /** Blocks that compress to more than this share are stored uncompressed. */
 const WORTHWHILE = 7 / 8;
 
-/** Encodes the block for `offset` of file `fileId`. */
+/**
+ * Encodes the block for `offset` of file `fileId`. The next call or read overwrites the result:
+ * a buffer for each block would be garbage, which each thread that compacts keeps for a while.
+ */
 export function encodeStored(
   block: Uint8Array,
   fileId: number,
@@ -42,7 +45,8 @@ export function encodeStored(
   const packed = compress ? compressBlock(block) : undefined;
   const isPacked = packed !== undefined && packed.length < block.length * WORTHWHILE;
   const payload = isPacked ? packed : block;
-  const stored = new Uint8Array(payload.length + TRAILER_BYTES);
+  const length = payload.length + TRAILER_BYTES;
+  const stored = scratchFor(length).subarray(0, length);
   stored.set(payload);
   stored[payload.length] = isPacked ? TYPE_LZ4 : TYPE_PLAIN;
   const checked = stored.subarray(0, payload.length + 1);
@@ -57,10 +61,10 @@ function putWord(bytes: Uint8Array, at: number, word: number): void {
   bytes[at + 3] = word >>> 24;
 }
 
-/** A shared buffer for reads whose bytes are not used after they return. */
+/** A shared buffer for bytes that are copied or decoded at once. */
 let scratch = new Uint8Array(64 * 1024);
 
-/** Longer reads allocate their own buffer. */
+/** Longer ones get their own buffer. */
 const SCRATCH_BYTES_MAX = 4 * 1024 * 1024;
 
 function scratchFor(length: number): Uint8Array {
@@ -98,7 +102,10 @@ export class BlockReader {
 
   /** Reads `length` bytes of stored blocks at once, for `decodeAhead`. */
   readAhead(offset: number, length: number): void {
-    if (this.#ahead.length < length) this.#ahead = new Uint8Array(length);
+    if (this.#ahead.length < length) {
+      // A power of two, since the next read is often a few bytes longer.
+      this.#ahead = new Uint8Array(2 ** Math.ceil(Math.log2(length)));
+    }
     this.#fill(this.#ahead, offset, length);
   }
 
@@ -137,12 +144,18 @@ export class BlockReader {
       throw corruption(this.#file.path, offset, "a block does not verify");
     }
     const type = buffer[end]!;
-    if (type === TYPE_PLAIN) return buffer.slice(at, end);
+    if (type === TYPE_PLAIN) return copyOf(buffer.subarray(at, end), target);
     if (type !== TYPE_LZ4) throw corruption(this.#file.path, offset, `block type ${type}`);
     const block = uncompressBlock(buffer.subarray(at, end), target);
     if (block === undefined) throw corruption(this.#file.path, offset, "a block is not valid LZ4");
     return block;
   }
+}
+
+function copyOf(bytes: Uint8Array, target: Uint8Array | undefined): Uint8Array {
+  if (target === undefined || target.length < bytes.length) return bytes.slice();
+  target.set(bytes);
+  return target.subarray(0, bytes.length);
 }
 
 const FOOTER_BYTES = 20;

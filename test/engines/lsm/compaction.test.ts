@@ -2,7 +2,7 @@
 // goes only where nothing older can be. Method: the jobs are run to their end on random entries,
 // and held against the definition by brute force (entries.ts).
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { runJob } from "../../../engines/lsm/compaction.ts";
 import type {
   CompactionJob,
@@ -287,5 +287,41 @@ describe("a compaction", () => {
       const expected = [...left, ...right].sort(byKeyThenNewest);
       expect(found.map(show)).toEqual(expected.map(show));
     }
+  });
+});
+
+describe("garbage", () => {
+  /** Returns how many byte arrays of 1 KiB and more `run` makes, by their length or as slices. */
+  function buffersMadeBy(run: () => void): number {
+    const slices = vi.spyOn(Uint8Array.prototype, "slice");
+    const lengths: unknown[] = [];
+    const counted = new Proxy(Uint8Array, {
+      construct(target, given) {
+        lengths.push(given[0]);
+        return Reflect.construct(target, given);
+      },
+    });
+    vi.stubGlobal("Uint8Array", counted);
+    try {
+      run();
+      lengths.push(...slices.mock.results.map(({ value }) => value.length));
+    } finally {
+      vi.unstubAllGlobals();
+      slices.mockRestore();
+    }
+    return lengths.filter((length) => typeof length === "number" && length >= 1024).length;
+  }
+
+  it.each([false, true])("a compaction makes no buffer per block; compress: %s", (compress) => {
+    const random = seeded(3);
+    const tableOptions = { ...PLAIN_TABLE, blockBytes: 4096, compress };
+    const entries = Array.from({ length: 4000 }, (_, i) => {
+      const half = Array.from({ length: 500 }, () => String.fromCharCode(32 + random(95))).join("");
+      return put(bytes(`${10_000 + i}`), i + 1, bytes(half + half));
+    });
+    const fileSystem = new MemoryFileSystem();
+    const { blockCount } = writeTable(fileSystem, 1, entries, tableOptions);
+    const job = compactionJob({ groups: [[1]], tableOptions });
+    expect(buffersMadeBy(() => runToEnd(job, fileSystem))).toBeLessThan(blockCount / 10);
   });
 });
