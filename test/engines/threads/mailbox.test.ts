@@ -3,7 +3,7 @@
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -80,6 +80,24 @@ describe.each(["lsm", "hashlog", "memory"])("%s", (name) => {
       await (await startWriter(engine, steps)).ends;
       expect(engine.stats().syncs).toBe(syncs! + 3);
     });
+  });
+});
+
+test("a message that is read before the notice of the mailbox does not overtake it", async () => {
+  // Only the first notice arrives: that of the empty write with which a thread attaches.
+  const watch = vi.spyOn(Mailbox.prototype, "watch");
+  watch.mockImplementation(async function (this: Mailbox, look) {
+    await Atomics.waitAsync(new Int32Array(this.memory), 0, 0).value;
+    look();
+  });
+  onTestFinished(() => watch.mockRestore());
+  await withEngine("hashlog", {}, async (engine) => {
+    const { ends } = await startWriter(engine, [
+      ...[{ put: "a", value: "posted" }, "turn" as const],
+      { put: "a", value: "batch", isBatch: true },
+    ]);
+    expect(await ends).toEqual(["0", "1"]);
+    expect(await textOf(engine, "a")).toBe("batch");
   });
 });
 
