@@ -103,7 +103,7 @@ function writtenBytes(tables: readonly TableFacts[]): number {
 
 /**
  * Each input has a buffer of this size, which stays as garbage long after the job: with 512 KiB a
- * store took 50 MB more, and was no faster.
+ * store took 50 MB more, and no less processor time.
  */
 const AHEAD_BYTES = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
