@@ -101,10 +101,7 @@ function writtenBytes(tables: readonly TableFacts[]): number {
   }, 0);
 }
 
-/**
- * Each input has a buffer of this size, which stays as garbage long after the job: with 512 KiB a
- * store took 50 MB more, and no less processor time.
- */
+/** Small, since each input has such a buffer, which stays as garbage long after the job. */
 const AHEAD_BYTES = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 

@@ -64,7 +64,7 @@ function putWord(bytes: Uint8Array, at: number, word: number): void {
 /** A shared buffer for bytes that are copied or decoded at once. */
 let scratch = new Uint8Array(64 * 1024);
 
-/** Longer ones get their own buffer. */
+/** Longer blocks get their own buffer. */
 const SCRATCH_BYTES_MAX = 4 * 1024 * 1024;
 
 function scratchFor(length: number): Uint8Array {

@@ -1,4 +1,4 @@
-// What an engine gives the writer of its log (log-writer.ts): settings, and what to call when.
+// An engine gives these settings and callbacks to the writer of its log (log-writer.ts).
 
 import type { Durability } from "../engine.ts";
 import type { RecordBuffer } from "./record.ts";
