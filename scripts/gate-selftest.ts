@@ -8,11 +8,11 @@
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { DataDir } from "../bench/data-dir.ts";
-import { DEFAULT_RULES, type GateVerdict } from "../bench/gate/judge.ts";
-import { judgementText } from "../bench/gate/judgement-text.ts";
-import { parseWanted } from "../bench/gate/run-set.ts";
-import { runTrial, together } from "../bench/gate/trial.ts";
+import { DEFAULT_RULES, type GateVerdict } from "../bench/methods/gate/judge.ts";
+import { judgementText } from "../bench/methods/gate/judgement-text.ts";
+import { parseWanted } from "../bench/methods/gate/run-set.ts";
+import { runTrial, together } from "../bench/methods/gate/trial.ts";
+import { DataDir } from "../bench/system/data-dir.ts";
 
 const MAX_RUNS = 20;
 const HOME = fileURLToPath(new URL("..", import.meta.url));

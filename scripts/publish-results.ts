@@ -9,7 +9,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { formatCommand } from "../reports/format.ts";
+import { formatCommand } from "../reports/text/format.ts";
 import { commandsIn, fitted } from "./page-commands.ts";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));

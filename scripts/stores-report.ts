@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import type { Row } from "../reports/result.ts";
+import type { Row } from "../reports/model/result.ts";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
 const BARE = fileURLToPath(new URL("./bare-store.ts", import.meta.url));

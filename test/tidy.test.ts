@@ -69,7 +69,7 @@ describe("the checkout is tidy", () => {
 
   test("an agent has no way to the commands of faults, which only the runner may run", () => {
     expect(sources.has("bench/faults/command.ts")).toBe(true);
-    expect(sources.has("bench/cli/agent.ts")).toBe(true);
+    expect(sources.has("bench/cli/commands/agent.ts")).toBe(true);
     for (const agent of ["bench/agents/agent.ts", "bench/cli/agent-main.ts"]) {
       expectNone(checkApart(facts, agent, "bench/faults/command.ts"));
     }
@@ -97,7 +97,7 @@ describe("the checkout is tidy", () => {
     const shipped = facts.filter(({ path }) => !/^(test|scripts)\//.test(path));
     for (const [optionalDependencies, home] of [
       [drivers, "bench/stores/served/"],
-      [{ "@napi-rs/canvas": canvas }, "reports/draw-charts.ts"],
+      [{ "@napi-rs/canvas": canvas }, "reports/files/draw-charts.ts"],
     ] as const) {
       expectNone(checkOptional(shipped, { name: manifest.name, optionalDependencies }, home));
     }

@@ -17,17 +17,17 @@ import { CHANNEL_OPTIONS } from "../../cluster/transport/grpc/dial.ts";
 import { splitAddress } from "../../cluster/transport/grpc/network.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
+import { isOfFailed } from "../../reports/analysis/latencies.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { isOfFailed } from "../../reports/latencies.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import { systemTimer } from "../measure/timer.ts";
-import { ringbenchVersion } from "../package-info.ts";
 import { type Credentials, connectClients } from "../stores/cluster-clients.ts";
 import { fineWallClock } from "../stores/fine-wall-clock.ts";
 import { remoteClusterModule } from "../stores/remote-cluster.ts";
 import { servedModule } from "../stores/served/measured-store.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
+import { ringbenchVersion } from "../system/package-info.ts";
 import { PartRunner } from "./load-part.ts";
 import {
   AGENT_SERVICE,

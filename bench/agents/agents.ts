@@ -11,16 +11,16 @@ import { Client, type ClientDuplexStream, credentials as grpcCredentials } from 
 import { ClusterError } from "../../cluster/errors.ts";
 import { CHANNEL_OPTIONS } from "../../cluster/transport/grpc/dial.ts";
 import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
-import { formatNanoseconds, formatRate } from "../../reports/format.ts";
 import { decodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
+import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
 import type { Progress } from "../measure/loop.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Measured, SharedWorkload } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
-import { ringbenchVersion } from "../package-info.ts";
 import type { Credentials } from "../stores/cluster-clients.ts";
 import { fineWallClock } from "../stores/fine-wall-clock.ts";
+import { ringbenchVersion } from "../system/package-info.ts";
 import { partsOf } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
 import {

@@ -1,9 +1,9 @@
 // Adds up what several generators measured at the same time: they are one run with all clients.
 
+import { succeededOf } from "../../reports/analysis/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { succeededOf } from "../../reports/latencies.ts";
-import type { Interval, Loop, OperationResult } from "../../reports/result.ts";
+import type { Interval, Loop, OperationResult } from "../../reports/model/result.ts";
 import { mergeCosts } from "../measure/costs.ts";
 import { encodeByName, HistogramMap, type IntervalPart } from "../measure/interval.ts";
 import type { RunOptions, RunOutcome } from "../measure/phase.ts";

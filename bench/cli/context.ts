@@ -2,8 +2,8 @@
 // terminal, or for GitHub, which reads commands from the log of a job.
 
 import { type Clock, systemClock } from "../../engines/storage/machine.ts";
-import { oneLine, visibleText } from "../../reports/plain-text.ts";
-import type { Result } from "../../reports/result.ts";
+import type { Result } from "../../reports/model/result.ts";
+import { oneLine, visibleText } from "../../reports/text/plain-text.ts";
 import { systemTimer, type Timer } from "../measure/timer.ts";
 
 /** The part of a stream that progress output uses. */

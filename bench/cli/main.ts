@@ -17,7 +17,7 @@ const problem =
     : `ENGINE_UNAVAILABLE: ${unsupported}`;
 if (problem === undefined) {
   const { runProgram } = await import("./program.ts");
-  const { VERBS } = await import("./verbs.ts");
+  const { VERBS } = await import("./commands.ts");
   await runProgram(VERBS);
 } else {
   process.stderr.write(`ringbench: ${problem}\n`);

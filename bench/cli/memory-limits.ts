@@ -4,18 +4,18 @@
 import fs from "node:fs";
 import os from "node:os";
 import { SILENT } from "../measure/progress.ts";
+import type { PlannedRun } from "../plan/planned-run.ts";
+import type { ExecuteRun } from "../run/execute-run.ts";
+import { groupFor } from "../run/worker/trial-process.ts";
 import {
   canLimitMemory,
   explainNoLimit,
   isLimited,
   startDelegated,
   startWithin,
-} from "../memory-group.ts";
-import type { PlannedRun } from "../plan/planned-run.ts";
-import type { ExecuteRun } from "../run/execute-run.ts";
-import { groupFor } from "../run/start-process.ts";
-import { type Exit, UsageError } from "../usage.ts";
-import { megabytes } from "./choose-limits.ts";
+} from "../system/memory-group.ts";
+import { type Exit, UsageError } from "../system/usage.ts";
+import { megabytes } from "./commands/choose/limits.ts";
 
 /**
  * Rejects with UsageError where limits cannot be set. Resolves to an exit code if the command was

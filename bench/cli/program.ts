@@ -2,16 +2,16 @@
 
 import { Command, CommanderError, Help, type Option } from "commander";
 import { answerToOwnName } from "../../engines/conformance/own-name.ts";
-import type { Result } from "../../reports/result.ts";
+import type { Result } from "../../reports/model/result.ts";
 import { quoted, unknownName } from "../../workloads/nearest.ts";
-import { offerHugePages } from "../huge-pages.ts";
-import { ringbenchVersion, withPagePaths } from "../package-info.ts";
-import { Exit, UsageError } from "../usage.ts";
+import { failureOf } from "../run/failure.ts";
+import { offerHugePages } from "../system/huge-pages.ts";
+import { ringbenchVersion, withPagePaths } from "../system/package-info.ts";
+import { Exit, UsageError } from "../system/usage.ts";
 import { type CliContext, printingText, processContext } from "./context.ts";
-import { explainDbBenchFlags } from "./db-bench-names.ts";
-import { failureOf } from "./failure.ts";
-import { RepeatedFlags } from "./repeated-flags.ts";
-import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./ycsb-names.ts";
+import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
+import { RepeatedFlags } from "./flags/repeated-flags.ts";
+import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
 
 const EXIT_CODES = `
 Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 wrong usage; 70 runtime failure;
@@ -137,7 +137,7 @@ export async function main(
 
 /** Prints nothing in a process that was restarted for a memory limit, since its parent has. */
 async function printOnce(context: CliContext, notes: readonly string[]): Promise<void> {
-  const { isRestarted } = await import("../memory-group.ts");
+  const { isRestarted } = await import("../system/memory-group.ts");
   if (isRestarted()) return;
   for (const note of notes) context.warn(note);
 }

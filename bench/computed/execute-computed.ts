@@ -1,12 +1,12 @@
 // Carries out a run of target `computed`, whose row has figures by name instead of measured ones.
 
 import { measureDetection } from "../../cluster/simulation/membership/detection.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { emptyRow } from "../run/empty-row.ts";
 import type { RunObserver } from "../run/execute-run.ts";
-import type { Computation } from "../settings/computed.ts";
+import type { Computation } from "../spec/computed.ts";
 import { namedModel } from "../staleness/latency-model.ts";
 import { WarsSamples } from "../staleness/wars-samples.ts";
 import { computePlacement } from "./placement.ts";

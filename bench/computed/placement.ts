@@ -12,7 +12,7 @@ import { randomTokens } from "../../cluster/ring/random-tokens.ts";
 import { RING_POSITIONS, type Ring, type RingNode } from "../../cluster/ring/ring.ts";
 import { type RingStrategy, walkViolations } from "../../cluster/ring/strategy.ts";
 import type { RandomStream } from "../../cluster/runtime.ts";
-import type { PlacementSettings } from "../settings/computed.ts";
+import type { PlacementSettings } from "../spec/computed.ts";
 
 const REPLICAS = 3;
 const CENTRE = "dc1";

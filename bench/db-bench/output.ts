@@ -1,6 +1,6 @@
 // Parses the output of db_bench: reports on standard output, and progress on standard error.
 
-import type { Interval, Latency } from "../../reports/result.ts";
+import type { Interval, Latency } from "../../reports/model/result.ts";
 import type { Progress } from "../measure/loop.ts";
 
 export interface NativeReport {

@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
-import { atExit } from "../at-exit.ts";
+import { atExit } from "../system/at-exit.ts";
 
 export interface Program {
   /** The name that the program prints of itself. */

@@ -1,7 +1,7 @@
 // Converts a report of db_bench to a row of the result.
 
 import type { Durability, EngineStats } from "../../engines/engine.ts";
-import type { Interval, OperationResult, Row } from "../../reports/result.ts";
+import type { Interval, OperationResult, Row } from "../../reports/model/result.ts";
 import type { DbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
 import { type NativeHistogram, type NativeReport, nativeLatency } from "./output.ts";

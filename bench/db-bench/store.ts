@@ -12,9 +12,9 @@
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { measuredNow } from "../measure/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
-import { measuredNow } from "../result.ts";
 import type { StoreBeside, StoreRun, SuiteSettings } from "../run/suite.ts";
 import { ProgramMonitor } from "./monitor.ts";
 import { DbBenchOutput, DbBenchTicks, type NativeReport } from "./output.ts";

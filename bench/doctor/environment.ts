@@ -3,9 +3,9 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import type { Environment } from "../../reports/result.ts";
+import type { Environment } from "../../reports/model/result.ts";
 import { measureClock } from "../measure/clock.ts";
-import { gitState, ringbenchVersion } from "../package-info.ts";
+import { gitState, ringbenchVersion } from "../system/package-info.ts";
 import { type Check, good, poor, unknown } from "./check.ts";
 
 const GOVERNOR_FILE = "/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor";

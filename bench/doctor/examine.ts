@@ -4,7 +4,7 @@
 //  2. measure timers, disk and CPU in turn, since they would disturb each other;
 //  3. read the counters again: the difference shows the activity of other processes.
 
-import type { Environment } from "../../reports/result.ts";
+import type { Environment } from "../../reports/model/result.ts";
 import type { Check } from "./check.ts";
 import { environmentChecks } from "./environment.ts";
 import { countedChecks, settingChecks, takeSample } from "./kernel-checks.ts";

@@ -1,7 +1,7 @@
 // Checks based on the Linux kernel: counters between two samples, and settings of the CPU.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { formatBytes, formatCount, formatDigits } from "../../reports/format.ts";
+import { formatBytes, formatCount, formatDigits } from "../../reports/text/format.ts";
 import { type Check, good, poor, unknown } from "./check.ts";
 
 type SystemFiles = Pick<FileSystem, "readFileSync" | "listSync">;

@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { answerToOwnName } from "../../engines/conformance/own-name.ts";
 import { say } from "../../engines/conformance/say.ts";
 import { loadEngine } from "../../engines/registry.ts";
-import { FAULT_NAMES } from "../../reports/fault-kinds.ts";
+import { FAULT_NAMES } from "../../reports/model/fault-kinds.ts";
 import { FaultCases } from "./cases.ts";
 import { liveWatched, writeInNeed } from "./lives.ts";
 import {

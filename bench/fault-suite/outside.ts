@@ -6,7 +6,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { ConformanceFailure } from "../../engines/conformance/expect.ts";
 import { HangFailure, launch } from "../../engines/conformance/process.ts";
-import type { FaultName } from "../../reports/fault-kinds.ts";
+import type { FaultName } from "../../reports/model/fault-kinds.ts";
 import { Random } from "../../workloads/random.ts";
 import { EngineChild, type Limits } from "./engine-child.ts";
 import type { Need } from "./lives.ts";

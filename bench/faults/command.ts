@@ -5,10 +5,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { formatCommand } from "../../reports/format.ts";
+import { formatCommand } from "../../reports/text/format.ts";
 import type { Timer } from "../measure/timer.ts";
-import { StoreError } from "../store-error.ts";
-import { commandWithoutPasswords, outputWithoutPasswords } from "../without-passwords.ts";
+import { StoreError } from "../system/store-error.ts";
+import { commandWithoutPasswords, outputWithoutPasswords } from "../system/without-passwords.ts";
 
 /** Time for a command to end. */
 const COMMAND_SECONDS = 60;

@@ -12,7 +12,7 @@
 
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { StoreError } from "../store-error.ts";
+import { StoreError } from "../system/store-error.ts";
 import { Cuts } from "./cuts.ts";
 
 /** Addresses for benchmarks of networks, which nobody else should use (RFC 2544). */

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { ExecuteRun } from "../run/execute-run.ts";

@@ -17,7 +17,7 @@
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { countMappedWrites } from "../../engines/storage/mapped-tail.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 
 export interface Costs {
   /** Processor time of the process with all its threads, user and system, in nanoseconds. */

@@ -12,7 +12,7 @@
 
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import type { Interval } from "../../reports/result.ts";
+import type { Interval } from "../../reports/model/result.ts";
 
 const SHORT_NS = 1e8;
 const LONG_NS = 1e9;

@@ -3,7 +3,7 @@
 
 import { decodeBase64 } from "../../reports/hdr/codec.ts";
 import type { Histogram } from "../../reports/hdr/histogram.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 
 export type LatencyBuckets = NonNullable<Row["latencyBuckets"]>;
 

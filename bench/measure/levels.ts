@@ -1,7 +1,7 @@
 // Whether figures had levelled off, or were still changing when the time was up.
 
-import { succeededOf } from "../../reports/latencies.ts";
-import type { Interval, Row } from "../../reports/result.ts";
+import { succeededOf } from "../../reports/analysis/latencies.ts";
+import type { Interval, Row } from "../../reports/model/result.ts";
 import { findChangePoints } from "./change-points.ts";
 
 /** A level needs this many values, so that one odd value is no change. */

@@ -3,9 +3,9 @@
 
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Cursor } from "../../engines/engine.ts";
-import { formatCount, formatRate } from "../../reports/format.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
+import { formatCount, formatRate } from "../../reports/text/format.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
 import { shareOut } from "./loop.ts";
 import type { Offer } from "./offer.ts";

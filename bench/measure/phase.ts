@@ -10,7 +10,7 @@
 import assert from "node:assert/strict";
 import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Loop as LoopResult } from "../../reports/result.ts";
+import type { Loop as LoopResult } from "../../reports/model/result.ts";
 import {
   type Lane,
   ONLY_LANE,

@@ -1,6 +1,6 @@
 // The progress of a measurement, as it is reported to whoever shows it.
 
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 import type { Progress } from "./loop.ts";
 
 /** Receives the progress of runs. */

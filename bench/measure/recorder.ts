@@ -18,7 +18,7 @@ import assert from "node:assert/strict";
 import { EngineError } from "../../engines/errors.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import type { Histogram } from "../../reports/hdr/histogram.ts";
-import type { Latency, OperationResult } from "../../reports/result.ts";
+import type { Latency, OperationResult } from "../../reports/model/result.ts";
 import { OPERATION_NAMES, type OperationKind } from "../../workloads/workload.ts";
 import {
   allOperations,

@@ -1,6 +1,6 @@
 // A workload as plain data, from which every load generator makes its own.
 
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 import type { WorkloadOptions } from "../../workloads/catalogue.ts";
 import { workloadNamed } from "../../workloads/catalogue.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
@@ -12,7 +12,7 @@ import type { Lane, Workload } from "../../workloads/workload.ts";
 import type { ResolvedProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload, type CoreWorkloadOptions } from "../../workloads/ycsb/core-workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
-import { readTrace } from "../trace-file.ts";
+import { readTrace } from "../system/trace-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
 /** A workload of YCSB by all its properties. */

@@ -14,7 +14,7 @@ import type { EngineStats } from "../../engines/engine.ts";
 import { falsePositiveRate } from "../../engines/lsm/filter.ts";
 import { fullRunsBytes } from "../../engines/lsm/policies/lazy-leveled.ts";
 import { completeLsmSettings } from "../../engines/lsm/settings.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 
 interface TreeShape {
   /** The mean size of the runs that memtables are flushed to. */

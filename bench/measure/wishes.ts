@@ -1,7 +1,7 @@
 // What a workload may ask of a store beyond reading, writing, deleting and scanning.
 
 import type { Workload } from "../../workloads/workload.ts";
-import { StoreError } from "../store-error.ts";
+import { StoreError } from "../system/store-error.ts";
 import type { StoreClient } from "./store-client.ts";
 
 export interface Wishes {

@@ -17,7 +17,7 @@ import {
   verifyRecord,
 } from "../../engines/storage/record.ts";
 import { Random } from "../../workloads/random.ts";
-import { DataDir } from "../data-dir.ts";
+import { DataDir } from "../system/data-dir.ts";
 import type { MicroBenchmark } from "./micro-benchmark.ts";
 
 const KEYS = 300_000;

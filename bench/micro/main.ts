@@ -1,7 +1,7 @@
 // `npm run bench:micro [NAME...]`: the micro-benchmarks whose file names contain one of the names.
 
 import { Bench } from "tinybench";
-import { formatNanoseconds } from "../../reports/format.ts";
+import { formatNanoseconds } from "../../reports/text/format.ts";
 import { ringBenchmarks, simulationBenchmarks, versionBenchmarks } from "./cluster.bench.ts";
 import {
   checkBenchmarks,

@@ -6,19 +6,19 @@
 //  2. A combination becomes a run, with all settings filled in that follow from others.
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
-import { COMPUTATIONS } from "../../reports/computed.ts";
+import { COMPUTATIONS } from "../../reports/analysis/computed.ts";
 import { defaultCompressionRatio } from "../../workloads/catalogue.ts";
 import { CENTRE } from "../measure/centres.ts";
 import { closedOffer, type Offer } from "../measure/offer.ts";
-import { parseEngineSetting } from "../quantity.ts";
-import type { Computation } from "../settings/computed.ts";
-import { hasEffect } from "../settings/idle.ts";
-import type { OneOfEach } from "../settings/kinds.ts";
-import type { PartSettings } from "../settings/table.ts";
-import type { TargetKind } from "../settings/targets.ts";
+import type { Computation } from "../spec/computed.ts";
+import type { Path } from "../spec/experiment-error.ts";
+import { hasEffect } from "../spec/idle.ts";
+import type { OneOfEach } from "../spec/kinds.ts";
+import type { PartSettings } from "../spec/table.ts";
+import type { TargetKind } from "../spec/targets.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/measured-cluster.ts";
 import { schemeOf } from "../stores/served/scheme.ts";
-import type { Path } from "./experiment-error.ts";
+import { parseEngineSetting } from "../system/quantity.ts";
 import type {
   Conditions,
   PlannedLoad,

@@ -2,7 +2,7 @@
 // a result again gets the engine that it had.
 
 import { engineNames, loadEngine } from "../../engines/registry.ts";
-import type { Result } from "../../reports/result.ts";
+import type { Result } from "../../reports/model/result.ts";
 import { totalOf } from "../stores/measured-cluster.ts";
 import { settingsWithin } from "../stores/measured-engine.ts";
 import type { PlannedRun } from "./planned-run.ts";

@@ -7,8 +7,8 @@
 // all limits hold and no operation failed. Latencies include the lateness of the load generator; if
 // that caused a limit to be exceeded, the row says so.
 
-import { formatNanoseconds, formatRate } from "../../reports/format.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
 
 const PERCENTILES = ["p50", "p95", "p99", "p999"] as const;
 const CLOSE_ENOUGH = 1.1;

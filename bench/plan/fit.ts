@@ -13,9 +13,10 @@ import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { canShare } from "../agents/generators.ts";
 import { openOnce } from "../measure/store.ts";
 import { lackOf, wishesOf } from "../measure/wishes.ts";
-import type { Computation } from "../settings/computed.ts";
-import { hasEffect } from "../settings/idle.ts";
-import type { TargetKind } from "../settings/targets.ts";
+import type { Computation } from "../spec/computed.ts";
+import type { Path } from "../spec/experiment-error.ts";
+import { hasEffect } from "../spec/idle.ts";
+import type { TargetKind } from "../spec/targets.ts";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
 import {
   checkQuorums,
@@ -25,8 +26,8 @@ import {
 } from "../stores/measured-cluster.ts";
 import { VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
 import { countsOf, LOCAL_KINDS, type LocalKind } from "../stores/served/start-local.ts";
-import { readTrace } from "../trace-file.ts";
-import { UsageError } from "../usage.ts";
+import { readTrace } from "../system/trace-file.ts";
+import { UsageError } from "../system/usage.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import {
   coldLimit,
@@ -35,7 +36,6 @@ import {
   generatorLimit,
   sizeLimit,
 } from "./engine-limits.ts";
-import type { Path } from "./experiment-error.ts";
 import type { RunFault } from "./planned-run.ts";
 
 /** An incompatibility of settings. */

@@ -1,7 +1,7 @@
 // Prints a plan: the number of runs, the differences between them, and the estimated time.
 
-import { formatCommand, formatCount, formatDuration } from "../../reports/format.ts";
-import { oneLine } from "../../reports/plain-text.ts";
+import { formatCommand, formatCount, formatDuration } from "../../reports/text/format.ts";
+import { oneLine } from "../../reports/text/plain-text.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import { mixWarnings } from "./mix-warnings.ts";
 import type { ExperimentPlan, ExperimentRun, Factors } from "./plan.ts";

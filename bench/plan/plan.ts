@@ -14,10 +14,17 @@ import type { Capabilities } from "../../engines/engine.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
 import { unknownName } from "../../workloads/nearest.ts";
 import { Random } from "../../workloads/random.ts";
-import type { Wrong } from "../settings/explain.ts";
-import { isVirtual } from "../settings/targets.ts";
+import { ExperimentError, type Mistake, type Path } from "../spec/experiment-error.ts";
+import {
+  type Experiment,
+  type ExperimentPart,
+  mistakesAt,
+  type PartPlace,
+} from "../spec/experiment-file.ts";
+import type { Wrong } from "../spec/explain.ts";
+import { isVirtual } from "../spec/targets.ts";
 import { clusterFactors } from "../stores/measured-cluster.ts";
-import { withoutPasswords } from "../without-passwords.ts";
+import { withoutPasswords } from "../system/without-passwords.ts";
 import {
   type Combination,
   combinationsFor,
@@ -26,13 +33,6 @@ import {
   type RunSettings,
   type SettingChoice,
 } from "./combinations.ts";
-import { ExperimentError, type Mistake, type Path } from "./experiment-error.ts";
-import {
-  type Experiment,
-  type ExperimentPart,
-  mistakesAt,
-  type PartPlace,
-} from "./experiment-file.ts";
 import { limitsText, type RateSearch } from "./find-rate.ts";
 import { type Misfit, misfitOf, Trials } from "./fit.ts";
 import type { PlannedRun } from "./planned-run.ts";

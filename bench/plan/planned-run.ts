@@ -4,8 +4,8 @@
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
 import type { Offer } from "../measure/offer.ts";
 import type { SharedCore } from "../measure/shared-workload.ts";
-import type { Computation } from "../settings/computed.ts";
-import type { TargetKind } from "../settings/targets.ts";
+import type { Computation } from "../spec/computed.ts";
+import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { LocalStore } from "../stores/served/start-local.ts";
 

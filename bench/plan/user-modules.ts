@@ -6,8 +6,8 @@ import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { initSync, parse } from "es-module-lexer";
-import type { Result } from "../../reports/result.ts";
-import { sha256Of } from "../package-info.ts";
+import type { Result } from "../../reports/model/result.ts";
+import { sha256Of } from "../system/package-info.ts";
 import { type EngineRun, isOpened } from "./engine-defaults.ts";
 import { type CodeFile, codeOf, storeAdapter } from "./user-code.ts";
 

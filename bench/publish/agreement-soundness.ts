@@ -4,12 +4,12 @@ import {
   AGREEMENT_CLAIM,
   CLAIM_VERDICT_BY_OUTCOME,
   comparePairs,
-} from "../../reports/agreement.ts";
+} from "../../reports/analysis/agreement.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
+import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
 import { findMetric } from "../../reports/analysis/metrics.ts";
-import { comparisonSets, subjectsOf } from "../../reports/groups.ts";
-import { digestOf } from "../../reports/published.ts";
-import type { Result } from "../../reports/result.ts";
+import { digestOf } from "../../reports/model/published.ts";
+import type { Result } from "../../reports/model/result.ts";
 
 /** Published values have five digits. */
 const ROUNDING = 1e-3;

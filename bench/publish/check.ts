@@ -1,6 +1,6 @@
 // `publish --check`: what is wrong with a contribution, and what it lacks.
 
-import { parseJson, ReportError } from "../../reports/document.ts";
+import { parseJson, ReportError } from "../../reports/model/document.ts";
 import {
   addressOf,
   digestOf,
@@ -8,9 +8,9 @@ import {
   type Published,
   parsePublished,
   publishedText,
-} from "../../reports/published.ts";
-import { parseResult, type Result } from "../../reports/result.ts";
-import { readInput } from "../input-file.ts";
+} from "../../reports/model/published.ts";
+import { parseResult, type Result } from "../../reports/model/result.ts";
+import { readInput } from "../system/input-file.ts";
 import { fileProblems, type Site } from "./site.ts";
 import { contradictionsOf, gapsOf, whyNotRepeated } from "./soundness.ts";
 

@@ -4,13 +4,13 @@ import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { SETTLED_OPS_PER_SEC } from "../../reports/analysis/metrics.ts";
 import { geometricMean } from "../../reports/analysis/ranking.ts";
 import { findProblem } from "../../reports/analysis/validity.ts";
-import type { Choice } from "../../reports/choice.ts";
-import { formatDigits } from "../../reports/format.ts";
-import type { Row } from "../../reports/result.ts";
-import { answerOf } from "../answers/answer.ts";
-import { ERROR } from "../answers/choice.ts";
-import { order } from "../answers/ordering.ts";
-import { rateOf } from "../answers/start-metrics.ts";
+import type { Choice } from "../../reports/model/choice.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { formatDigits } from "../../reports/text/format.ts";
+import { answerOf } from "../methods/choose/answer.ts";
+import { ERROR } from "../methods/choose/choice.ts";
+import { order } from "../methods/choose/ordering.ts";
+import { rateOf } from "../methods/choose/trial-metrics.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
 
 /** Published figures have five digits. */

@@ -2,12 +2,12 @@
 // that gave it. A stricter method would otherwise make every older site unsound.
 
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import type { ClaimCase, JudgedClaim } from "../../reports/claims.ts";
-import { formatDigits } from "../../reports/format.ts";
-import type { Result } from "../../reports/result.ts";
-import { NO_METRIC, NOT_PREDICTED } from "../claims/checker.ts";
-import { judgeClaims, NO_PARTNER } from "../claims/judge.ts";
-import { judgeStored } from "../plan/claims.ts";
+import type { ClaimCase, JudgedClaim } from "../../reports/model/claims.ts";
+import type { Result } from "../../reports/model/result.ts";
+import { formatDigits } from "../../reports/text/format.ts";
+import { NO_METRIC, NOT_PREDICTED } from "../methods/claims/checker.ts";
+import { judgeClaims, NO_PARTNER } from "../methods/claims/judge.ts";
+import { judgeStored } from "../methods/experiment/claims.ts";
 import { judgeByMethod1 } from "./method-1/claims.ts";
 
 /** Returns a sentence for each claim that its rows contradict. */

@@ -1,7 +1,7 @@
 // The folder of a site.
 //
 //   site.json                     its title, and the licence of its data
-//   data/ADDRESS.json             a result (reports/published.ts)
+//   data/ADDRESS.json             a result (reports/model/published.ts)
 //   data/ADDRESS.notice.json      says that it is corrected or withdrawn
 //
 // All other files are built from these, and Git ignores them. So contributions never conflict.
@@ -22,8 +22,13 @@ import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { parseJson, ReportError } from "../../reports/document.ts";
-import { addressOf, digestOf, type Published, parsePublished } from "../../reports/published.ts";
+import { parseJson, ReportError } from "../../reports/model/document.ts";
+import {
+  addressOf,
+  digestOf,
+  type Published,
+  parsePublished,
+} from "../../reports/model/published.ts";
 import {
   type Listed,
   listAll,
@@ -43,13 +48,13 @@ import {
 import { listPages } from "../../reports/site/lists.ts";
 import { questionPage, resultPage } from "../../reports/site/pages.ts";
 import { type Summary, summaryOf } from "../../reports/site/summary.ts";
-import { findAgreement } from "../claims/repeated.ts";
-import { makeFolders } from "../data-dir.ts";
-import { readInput } from "../input-file.ts";
 import { CHANGE_POINT_DEFAULTS, findChangePoints } from "../measure/change-points.ts";
-import { ringbenchVersion } from "../package-info.ts";
-import { updateClaims } from "../plan/claims.ts";
-import { UsageError } from "../usage.ts";
+import { findAgreement } from "../methods/claims/repeated.ts";
+import { updateClaims } from "../methods/experiment/claims.ts";
+import { makeFolders } from "../system/data-dir.ts";
+import { readInput } from "../system/input-file.ts";
+import { ringbenchVersion } from "../system/package-info.ts";
+import { UsageError } from "../system/usage.ts";
 import { contradictionsOf } from "./soundness.ts";
 
 const SETTINGS = "site.json";

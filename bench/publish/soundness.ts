@@ -3,12 +3,17 @@
 // A result says most things twice: a rate follows from a count and a time, a percentile from a
 // histogram, a verdict from the rows. Whoever changes one of them leaves the other behind.
 
-import { formatDigits } from "../../reports/format.ts";
-import { comparisonSets, conditionsKey, conditionsOf, subjectsOf } from "../../reports/groups.ts";
-import { decodeHistogram, rowClock, rowHistogram } from "../../reports/latencies.ts";
-import type { Publisher } from "../../reports/published.ts";
-import type { Latency, Result, Row } from "../../reports/result.ts";
-import { RANKING_RUNS_MIN } from "../../reports/verdict.ts";
+import {
+  comparisonSets,
+  conditionsKey,
+  conditionsOf,
+  subjectsOf,
+} from "../../reports/analysis/groups.ts";
+import { decodeHistogram, rowClock, rowHistogram } from "../../reports/analysis/latencies.ts";
+import { RANKING_RUNS_MIN } from "../../reports/analysis/verdict.ts";
+import type { Publisher } from "../../reports/model/published.ts";
+import type { Latency, Result, Row } from "../../reports/model/result.ts";
+import { formatDigits } from "../../reports/text/format.ts";
 import { sum } from "../agents/merge-generators.ts";
 import { checkAgreement } from "./agreement-soundness.ts";
 import { choiceContradictions } from "./choice-soundness.ts";

@@ -9,9 +9,9 @@
 import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { EngineError } from "../../engines/errors.ts";
-import { formatBytes } from "../../reports/format.ts";
+import { formatBytes } from "../../reports/text/format.ts";
+import { existingFolder } from "./capacity.ts";
 import { filesBelow, syncFiles } from "./data-files.ts";
-import { existingFolder } from "./room.ts";
 
 /** tmpfs and ramfs, as statfs(2) calls them: their files are nowhere but in memory. */
 const IN_MEMORY = new Set([0x0102_1994, 0x8584_58f6]);

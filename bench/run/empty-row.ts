@@ -1,6 +1,6 @@
 // A row with the settings of a run, and without figures: of a run that failed, or measured nothing.
 
-import type { Loop, Row } from "../../reports/result.ts";
+import type { Loop, Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { toldFaults } from "../targets/command-faults.ts";
 import { rowNames } from "../targets/row-names.ts";

@@ -2,7 +2,7 @@
 // a short trial says how fast the planned engines are here. Background work of large stores is not
 // in it, so the estimate is corrected while the plan runs (forecast.ts).
 
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { offeredPerSec } from "../measure/offer.ts";
@@ -10,8 +10,8 @@ import { SILENT } from "../measure/progress.ts";
 import { Forecast } from "../plan/forecast.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { PlannedRun, RunWorkload } from "../plan/planned-run.ts";
-import type { Computation } from "../settings/computed.ts";
-import { isVirtual, type TargetKind } from "../settings/targets.ts";
+import type { Computation } from "../spec/computed.ts";
+import { isVirtual, type TargetKind } from "../spec/targets.ts";
 import type { ExecuteRun } from "./execute-run.ts";
 
 interface Pace {

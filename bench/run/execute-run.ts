@@ -12,17 +12,25 @@ import type { HistoryEvent } from "../../cluster/checking/history.ts";
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import { engineNames } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { faultText, levelWords } from "../../reports/groups.ts";
-import type { Row, Staleness } from "../../reports/result.ts";
+import { faultText, levelWords } from "../../reports/analysis/groups.ts";
+import type { Row, Staleness } from "../../reports/model/result.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { Random } from "../../workloads/random.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
-import { DataDir } from "../data-dir.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { type RunProgress, SILENT } from "../measure/progress.ts";
+import {
+  availabilityOf,
+  countOf,
+  makeRow,
+  measuredNow,
+  type Settle,
+  type Settling,
+  WRITES,
+} from "../measure/result.ts";
 import { type Measured, makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
 import type { InsertRetry, MeasuredStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
@@ -36,17 +44,9 @@ import type {
   RecordChanges,
   RunWorkload,
 } from "../plan/planned-run.ts";
-import {
-  availabilityOf,
-  countOf,
-  makeRow,
-  measuredNow,
-  type Settle,
-  type Settling,
-  WRITES,
-} from "../result.ts";
-import { isVirtual, type TargetKind } from "../settings/targets.ts";
+import { isVirtual, type TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
+import { DataDir } from "../system/data-dir.ts";
 import { toldFaults, withCommands } from "../targets/command-faults.ts";
 import {
   engineTarget,

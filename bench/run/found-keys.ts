@@ -7,8 +7,8 @@
 //  2. A row is marked if it does not agree with more than half of them: where two stores differ,
 //     nobody knows which is right, and both are.
 
-import { formatCount } from "../../reports/format.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { formatCount } from "../../reports/text/format.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
 

@@ -16,17 +16,17 @@ import { bootOf } from "../../engines/storage/log-file.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { hash64 } from "../../engines/storage/xxhash.ts";
-import { formatBytes } from "../../reports/format.ts";
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { formatBytes } from "../../reports/text/format.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
-import { makeFolders } from "../data-dir.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { newOperation } from "../measure/target.ts";
 import type { KeptFolder, PlannedRun, PlannedStart } from "../plan/planned-run.ts";
 import { combineHashes, hashCode } from "../plan/user-modules.ts";
 import { loadMeasured } from "../stores/measured-engine.ts";
+import { makeFolders } from "../system/data-dir.ts";
+import { UsageError } from "../system/usage.ts";
 import { sharedWorkloadOf, withSettings } from "../targets/run-target.ts";
-import { UsageError } from "../usage.ts";
 import { sizeOf, syncFiles } from "./data-files.ts";
 
 /** Marks the folder as made by ringbench. */

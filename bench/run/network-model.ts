@@ -1,7 +1,7 @@
 // Adds to the measured staleness of a run what is known of its network: the distance between its
 // replicas, and the share of stale reads that PBS predicts.
 
-import type { Staleness } from "../../reports/result.ts";
+import type { Staleness } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { predictStaleFraction } from "../staleness/wars-samples.ts";
 import { replicasWaitedFor, totalOf } from "../stores/measured-cluster.ts";

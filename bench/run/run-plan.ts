@@ -7,16 +7,16 @@
 //     affect their figures.
 //  3. After an interrupt or a failure, running turns are completed, and no others begin.
 
-import type { Row } from "../../reports/result.ts";
+import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { RunSettings } from "../plan/combinations.ts";
 import { findRate } from "../plan/find-rate.ts";
-import { isComplete, type Journal } from "../plan/journal.ts";
 import type { ExperimentPlan, ExperimentRun } from "../plan/plan.ts";
 import { withFactors } from "../plan/plan-text.ts";
-import { isVirtual } from "../settings/targets.ts";
+import { isVirtual } from "../spec/targets.ts";
 import { emptyRow } from "./empty-row.ts";
 import type { ExecuteRun, RunObserver } from "./execute-run.ts";
+import { isComplete, type Journal } from "./journal.ts";
 
 /** Measures one store, or several side by side. */
 interface Turn {

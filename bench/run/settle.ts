@@ -4,8 +4,8 @@ import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { CostMeter, ownAccounts } from "../measure/costs.ts";
+import type { Settling } from "../measure/result.ts";
 import { systemTimer } from "../measure/timer.ts";
-import type { Settling } from "../result.ts";
 import { syncFiles } from "./data-files.ts";
 import { debtBytesOf, type ProcessSigns, untilIdle } from "./until-idle.ts";
 

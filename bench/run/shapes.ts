@@ -1,7 +1,7 @@
 // Benchmarks of db_bench that are more than operations of equal clients: passes over the store,
 // writes in batches, a compaction, and a writer beside the readers.
 
-import { succeededOf } from "../../reports/latencies.ts";
+import { succeededOf } from "../../reports/analysis/latencies.ts";
 import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";

@@ -1,20 +1,20 @@
 // A suite is a list of benchmarks that run in the given order on one store: one start.
 
 import type { Capabilities } from "../../engines/engine.ts";
-import type { ClusterSettings, Row } from "../../reports/result.ts";
+import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import type { DataDir } from "../data-dir.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { combinationsFor, defaultWarmup, makeRun, type RunSettings } from "../plan/combinations.ts";
 import { durabilityLimit } from "../plan/engine-limits.ts";
 import { distinctRuns, type Factors } from "../plan/plan.ts";
 import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
-import type { PartSettings } from "../settings/table.ts";
-import type { TargetKind } from "../settings/targets.ts";
+import type { PartSettings } from "../spec/table.ts";
+import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
+import type { DataDir } from "../system/data-dir.ts";
 import { sharedWorkloadOf } from "../targets/run-target.ts";
 import type { RunObserver } from "./execute-run.ts";
 

@@ -26,7 +26,7 @@
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import type { Staleness } from "../../reports/result.ts";
+import type { Staleness } from "../../reports/model/result.ts";
 import { atSeat, CENTRE } from "../measure/centres.ts";
 import { wilson } from "./confidence.ts";
 import { type HistoryLog, textOfKey } from "./history-log.ts";

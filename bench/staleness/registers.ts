@@ -2,7 +2,7 @@
 
 import { checkLinearizability } from "../../cluster/checking/linearizability.ts";
 import { shortestViolation } from "../../cluster/checking/shortest.ts";
-import type { Linearizable } from "../../reports/result.ts";
+import type { Linearizable } from "../../reports/model/result.ts";
 import type { HistoryLog } from "./history-log.ts";
 
 /** Configurations for each record that is also deleted; all others need no search. */

@@ -17,7 +17,7 @@ import { Outcome, PENDING, type TargetAnswer } from "../measure/target.ts";
 import { abilitiesOf } from "../measure/wishes.ts";
 import { type VersionedWrite, withoutStamp } from "../staleness/key-writes.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
-import { mayPass, STORE_ERRORS, StoreError } from "../store-error.ts";
+import { mayPass, STORE_ERRORS, StoreError } from "../system/store-error.ts";
 
 /** Else an update whose reads stay stale would never end. */
 const OUTRUN_SECONDS_MAX = 10;

@@ -10,7 +10,7 @@ import { plan } from "../../cluster/ring/plan.ts";
 import { Ring } from "../../cluster/ring/ring.ts";
 import type { ReadMode } from "../../cluster/wire/message.ts";
 import type { Durability } from "../../engines/engine.ts";
-import type { ClusterSettings } from "../../reports/result.ts";
+import type { ClusterSettings } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 
 /** Numbers by data centre. */

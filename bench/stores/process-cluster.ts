@@ -21,7 +21,7 @@ import { absoluteModule } from "../../engines/user-module.ts";
 import { freePorts, HOST, portsFrom, takenPorts } from "../faults/free-ports.ts";
 import { TcpProxy, type TcpProxyParts } from "../faults/tcp-proxy.ts";
 import type { Timer } from "../measure/timer.ts";
-import type { MemoryGroups } from "../memory-group.ts";
+import type { MemoryGroups } from "../system/memory-group.ts";
 import { settingsWithin } from "./measured-engine.ts";
 import { nodeCommand } from "./node-command.ts";
 import type { ProviderReply, ProviderRequest } from "./process-provider.ts";

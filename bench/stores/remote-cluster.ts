@@ -4,8 +4,8 @@ import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import type { Capabilities } from "../../engines/engine.ts";
 import type { OtherMeasured, StoreModule, WatchedEvent } from "../measure/store.ts";
-import { ringbenchVersion } from "../package-info.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
+import { ringbenchVersion } from "../system/package-info.ts";
 import { AskingClient } from "./cluster-client.ts";
 import {
   clusterLabel,

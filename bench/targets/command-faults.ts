@@ -8,13 +8,13 @@
 //  I2. Nothing is undone before the command of the fault has ended.
 
 import assert from "node:assert";
-import { formatCommand } from "../../reports/format.ts";
-import { atExit } from "../at-exit.ts";
+import { formatCommand } from "../../reports/text/format.ts";
 import { RunningCommand, startAlone } from "../faults/command.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
-import { StoreError } from "../store-error.ts";
-import { commandWithoutPasswords } from "../without-passwords.ts";
+import { atExit } from "../system/at-exit.ts";
+import { StoreError } from "../system/store-error.ts";
+import { commandWithoutPasswords } from "../system/without-passwords.ts";
 import type { JudgedStore, RunTarget } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 

@@ -6,13 +6,11 @@ import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
-import { atExit } from "../at-exit.ts";
 import { lockPorts } from "../faults/free-ports.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { CENTRE } from "../measure/centres.ts";
 import { accountsOf } from "../measure/process-costs.ts";
 import type { Timer } from "../measure/timer.ts";
-import { MemoryGroups } from "../memory-group.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { AskingClient } from "../stores/cluster-client.ts";
@@ -37,6 +35,8 @@ import {
   untilWhole,
 } from "../stores/process-cluster.ts";
 import { remoteClusterModule } from "../stores/remote-cluster.ts";
+import { atExit } from "../system/at-exit.ts";
+import { MemoryGroups } from "../system/memory-group.ts";
 import { judgedCluster } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
 import { rowNames } from "./row-names.ts";

@@ -2,7 +2,7 @@
 
 import type { StoreModule } from "../measure/store.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import type { TargetKind } from "../settings/targets.ts";
+import type { TargetKind } from "../spec/targets.ts";
 import { clusterLabel, clusterSettings, type MeasuredCluster } from "../stores/measured-cluster.ts";
 import { withSettings } from "./run-target.ts";
 

@@ -5,12 +5,11 @@
 import { ClusterError } from "../../cluster/errors.ts";
 import type { Durability } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Linearizable, StorePromise } from "../../reports/result.ts";
+import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
 import { MIX } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
 import type { LoadPlace } from "../agents/protocol.ts";
-import type { DataDir } from "../data-dir.ts";
 import { StoreSession } from "../measure/session.ts";
 import type { Measured, MeasureShared } from "../measure/shared-workload.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
@@ -29,6 +28,7 @@ import type { LatencyModel } from "../staleness/latency-model.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
 import type { Credentials } from "../stores/cluster-clients.ts";
 import { loadMeasured } from "../stores/measured-engine.ts";
+import type { DataDir } from "../system/data-dir.ts";
 import { startLoadSources } from "./load-sources.ts";
 
 /** Parts for a target in real time. */

@@ -10,7 +10,6 @@ import { abilitiesOf, refuseLacking, wishesOf } from "../measure/wishes.ts";
 import type { PlannedRun, PlannedStore } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { judgeRegisters } from "../staleness/registers.ts";
-import { StoreError } from "../store-error.ts";
 import { servedModule } from "../stores/served/measured-store.ts";
 import {
   enterSpace,
@@ -20,7 +19,8 @@ import {
 } from "../stores/served/served-store.ts";
 import { countsOf, LOCAL_KINDS, type LocalStore } from "../stores/served/start-local.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
-import { withoutPasswords } from "../without-passwords.ts";
+import { StoreError } from "../system/store-error.ts";
+import { withoutPasswords } from "../system/without-passwords.ts";
 import { startLoadSources } from "./load-sources.ts";
 import {
   type RunTarget,

@@ -1,6 +1,6 @@
 // The words for a comparison, so that all outputs state a verdict in the same way.
 
-import { formatDigits } from "../format.ts";
+import { formatDigits } from "../text/format.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "./compare.ts";
 
 /** Returns `1.98 to 2.10`. */

@@ -1,18 +1,18 @@
 // The table of metrics. Claims, `--need`, gates, charts and CSV files all read rows through it, so
 // a name has one value everywhere.
 
-import { COMPUTATIONS, type ComputedUnit } from "../computed.ts";
-import { costFigures } from "../costs.ts";
+import type { Latency, Row } from "../model/result.ts";
 import {
   formatBytes,
   formatCount,
   formatDigits,
   formatNanoseconds,
   formatRate,
-} from "../format.ts";
-import { isAllFailed, mergeEncoded, rateOf, rowClock, settledRateOf } from "../latencies.ts";
-import type { Latency, Row } from "../result.ts";
+} from "../text/format.ts";
 import type { Direction } from "./compare.ts";
+import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
+import { costFigures } from "./costs.ts";
+import { isAllFailed, mergeEncoded, rateOf, rowClock, settledRateOf } from "./latencies.ts";
 import type { Samples } from "./noise.ts";
 
 export type MetricUnit = "ops/s" | "ns" | "bytes" | "times" | "count" | ComputedUnit;

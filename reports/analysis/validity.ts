@@ -1,10 +1,10 @@
 // Decides whether a row may be used for a metric. Rankings, choices, claims, charts, CSV files and
 // the gate all ask here, so none of them uses a row that another rejects.
 
-import { formatBytes, formatCount } from "../format.ts";
-import { whyPartial } from "../groups.ts";
-import { findMissingTime, isAllFailed, NOT_FOUND } from "../latencies.ts";
-import type { Row } from "../result.ts";
+import type { Row } from "../model/result.ts";
+import { formatBytes, formatCount } from "../text/format.ts";
+import { whyPartial } from "./groups.ts";
+import { findMissingTime, isAllFailed, NOT_FOUND } from "./latencies.ts";
 import { DISK_BYTES, type Metric } from "./metrics.ts";
 
 export interface RowProblem {

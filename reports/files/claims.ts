@@ -1,8 +1,8 @@
 // The claims of a result for the page of a CI job (Markdown) and for its test reports (JUnit).
 
-import { CLAIM_HEAD, claimRows, type JudgedClaim } from "../claims.ts";
-import { junitReport } from "../junit.ts";
-import { markdownLine } from "../plain-text.ts";
+import { CLAIM_HEAD, claimRows, type JudgedClaim } from "../model/claims.ts";
+import { markdownLine } from "../text/plain-text.ts";
+import { junitReport } from "./junit.ts";
 
 export function claimsMarkdown(claims: readonly JudgedClaim[]): string {
   const line = (cells: readonly string[]) => `| ${cells.map(markdownLine).join(" | ")} |`;

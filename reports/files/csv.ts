@@ -2,10 +2,8 @@
 // per interval, one per event, one per sample. Units stand in the names of the columns; an absent
 // figure is an empty cell.
 
-import { METRICS } from "../analysis/metrics.ts";
-import { measuredOf } from "../computed.ts";
-import { costFigures } from "../costs.ts";
-import { busyMsOf } from "../events.ts";
+import { measuredOf } from "../analysis/computed.ts";
+import { costFigures } from "../analysis/costs.ts";
 import {
   cacheOf,
   comparisonSets,
@@ -13,7 +11,7 @@ import {
   settingsOf,
   spread,
   subjectsOf,
-} from "../groups.ts";
+} from "../analysis/groups.ts";
 import {
   measuredOperations,
   rateOf,
@@ -22,10 +20,19 @@ import {
   settledRateOf,
   succeededOf,
   totalLatency,
-} from "../latencies.ts";
-import { describeProblems } from "../problems.ts";
-import { predictionError, quorumLines } from "../quorums.ts";
-import type { ClusterSettings, Latency, Result, Row, RowFault, Staleness } from "../result.ts";
+} from "../analysis/latencies.ts";
+import { METRICS } from "../analysis/metrics.ts";
+import { describeProblems } from "../analysis/problems.ts";
+import { predictionError, quorumLines } from "../analysis/quorums.ts";
+import { busyMsOf } from "../model/events.ts";
+import type {
+  ClusterSettings,
+  Latency,
+  Result,
+  Row,
+  RowFault,
+  Staleness,
+} from "../model/result.ts";
 import { formatCsv } from "./csv-text.ts";
 
 /** Value of the column `operation` in the row over all operations. */

@@ -17,12 +17,17 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { labelResults, settingsOf } from "../groups.ts";
+import { labelResults, settingsOf } from "../analysis/groups.ts";
+import {
+  intervalName,
+  type LatencyClock,
+  readHistogram,
+  rowHistogram,
+} from "../analysis/latencies.ts";
 import { formatLogHeader, formatLogInterval } from "../hdr/interval-log.ts";
-import { intervalName, type LatencyClock, readHistogram, rowHistogram } from "../latencies.ts";
+import type { Result, Row } from "../model/result.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
-import { oneLine } from "../plain-text.ts";
-import type { Result, Row } from "../result.ts";
+import { oneLine } from "../text/plain-text.ts";
 import { claimsJunit, claimsMarkdown } from "./claims.ts";
 import { eventsCsv, intervalsCsv, mediansCsv, rowsCsv, samplesCsv } from "./csv.ts";
 import { percentileText } from "./percentile-text.ts";

@@ -6,10 +6,10 @@
 //  2. A block lists operations, average, minimum, maximum, percentiles, then the return codes.
 //  3. Latencies are whole microseconds, truncated as in YCSB; only the average is a double.
 
+import { decodeHistogram, type LatencyClock, measuredOperations } from "../analysis/latencies.ts";
 import { Histogram } from "../hdr/histogram.ts";
 import { javaDouble } from "../hdr/java-numbers.ts";
-import { decodeHistogram, type LatencyClock, measuredOperations } from "../latencies.ts";
-import type { OperationResult, Row } from "../result.ts";
+import type { OperationResult, Row } from "../model/result.ts";
 
 export interface YcsbOptions {
   /** YCSB's `hdrhistogram.percentiles`, 0 to 100 inclusive; the default is 50, 95, 99. */

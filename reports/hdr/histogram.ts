@@ -2,7 +2,7 @@
 // recording costs one index and one addition, and the figures equal those of the Java library.
 
 import assert from "node:assert/strict";
-import type { Latency } from "../result.ts";
+import type { Latency } from "../model/result.ts";
 import { HistogramError } from "./errors.ts";
 import { Layout, MAX_VALUE } from "./layout.ts";
 

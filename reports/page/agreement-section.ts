@@ -1,7 +1,7 @@
 // The pairs of entries of a repeated result, with their ratios in the original and now.
 
-import { describeAgreement, formatPairCells, PAIR_HEAD } from "../agreement.ts";
-import type { Result } from "../result.ts";
+import { describeAgreement, formatPairCells, PAIR_HEAD } from "../analysis/agreement.ts";
+import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
 
 /** Returns undefined unless the result repeats another. */

@@ -7,6 +7,16 @@
 //  3. The marks (best, led, as fast, undecided) are words, so nothing depends on colour. They come
 //     from the choice where there is one, else from the verdict over the runs.
 
+import { type ChoiceFigure, figuresIn, isInQuestion } from "../analysis/choice-metrics.ts";
+import { costFigures } from "../analysis/costs.ts";
+import {
+  type ComparisonSet,
+  type Group,
+  measuresHarness,
+  type Subject,
+  spread,
+} from "../analysis/groups.ts";
+import { measuredOperations, rateOf } from "../analysis/latencies.ts";
 import {
   METRICS,
   type Metric,
@@ -14,8 +24,16 @@ import {
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
 } from "../analysis/metrics.ts";
-import type { Choice, ChoiceRow } from "../choice.ts";
-import { type ChoiceFigure, figuresIn, isInQuestion } from "../choice-figures.ts";
+import { findGroupProblem, SPEED_METRICS } from "../analysis/problems.ts";
+import {
+  chooseRankingMetric,
+  listContenders,
+  overallVerdict,
+  rankingFigure,
+  type SetVerdict,
+} from "../analysis/verdict.ts";
+import type { Choice, ChoiceRow } from "../model/choice.ts";
+import type { Result, Row } from "../model/result.ts";
 import {
   answerNotes,
   choiceReasons,
@@ -23,26 +41,8 @@ import {
   isOpen,
   labelOf,
   rivalsOf,
-} from "../choice-sentences.ts";
-import { costFigures } from "../costs.ts";
-import { ABSENT, formatNanoseconds, formatRate } from "../format.ts";
-import {
-  type ComparisonSet,
-  type Group,
-  measuresHarness,
-  type Subject,
-  spread,
-} from "../groups.ts";
-import { measuredOperations, rateOf } from "../latencies.ts";
-import { findGroupProblem, SPEED_METRICS } from "../problems.ts";
-import type { Result, Row } from "../result.ts";
-import {
-  chooseRankingMetric,
-  listContenders,
-  overallVerdict,
-  rankingFigure,
-  type SetVerdict,
-} from "../verdict.ts";
+} from "../text/choice-sentences.ts";
+import { ABSENT, formatNanoseconds, formatRate } from "../text/format.ts";
 import { chartFigure } from "./chart-figure.ts";
 import type { Bar, BarChart, ChartProblem } from "./chart-spec.ts";
 import { html, type Markup, subjectName } from "./markup.ts";

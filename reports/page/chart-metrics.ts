@@ -1,8 +1,8 @@
 // Adapts metrics to charts, which have fewer units and show shares in percent.
 
+import { type Spread, spread } from "../analysis/groups.ts";
 import type { Metric, MetricUnit } from "../analysis/metrics.ts";
-import { type Spread, spread } from "../groups.ts";
-import type { Row } from "../result.ts";
+import type { Row } from "../model/result.ts";
 import type { FigureUnit } from "./chart-spec.ts";
 
 const CHART_UNITS: Readonly<Record<MetricUnit, FigureUnit>> = {

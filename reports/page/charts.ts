@@ -4,13 +4,13 @@
 //  - percentiles: latency over 1/(1-p), runs merged, one view per operation.
 //  - charts over time: time-charts.ts.
 
+import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
+import { type LatencyClock, operationNames, operationsHistogram } from "../analysis/latencies.ts";
 import { type Metric, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
-import { type ComparisonSet, type Group, measuresHarness } from "../groups.ts";
+import { findGroupProblem } from "../analysis/problems.ts";
+import { chooseRankingMetric } from "../analysis/verdict.ts";
 import type { Histogram } from "../hdr/histogram.ts";
 import { quantileCurve } from "../hdr/percentiles.ts";
-import { type LatencyClock, operationNames, operationsHistogram } from "../latencies.ts";
-import { findGroupProblem } from "../problems.ts";
-import { chooseRankingMetric } from "../verdict.ts";
 import { labelMetric, spreadForChart } from "./chart-metrics.ts";
 import type { Bar, BarChart, ChartSeries, LineChart } from "./chart-spec.ts";
 

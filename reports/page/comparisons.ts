@@ -2,11 +2,10 @@
 // selects. Both rank the groups of a set as its verdict does, so they cannot contradict it.
 
 import { describeVerdict, formatInterval } from "../analysis/comparison-text.ts";
+import { type ComparisonSet, type Group, measuresHarness, spread } from "../analysis/groups.ts";
 import { formatMetric, METRICS, type Metric, P99, readSamples } from "../analysis/metrics.ts";
+import { findGroupProblem } from "../analysis/problems.ts";
 import type { Ranking } from "../analysis/ranking.ts";
-import { ABSENT, formatDigits } from "../format.ts";
-import { type ComparisonSet, type Group, measuresHarness, spread } from "../groups.ts";
-import { findGroupProblem } from "../problems.ts";
 import {
   chooseRankingMetric,
   NOT_INTERLEAVED,
@@ -14,7 +13,8 @@ import {
   rankGroups,
   type SetVerdict,
   unrankable,
-} from "../verdict.ts";
+} from "../analysis/verdict.ts";
+import { ABSENT, formatDigits } from "../text/format.ts";
 import { chartFigure } from "./chart-figure.ts";
 import { labelMetric, toChartValue } from "./chart-metrics.ts";
 import type {

@@ -1,7 +1,7 @@
 // What was computed instead of measured, one table for each computation.
 
-import { computedTables } from "../computed.ts";
-import type { Result } from "../result.ts";
+import { computedTables } from "../analysis/computed.ts";
+import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
 
 export function computedSection(results: readonly Result[]): Markup | undefined {

@@ -1,9 +1,9 @@
 // What each store cost the machine, in one table that is folded away.
 
+import { type CostFigures, costFigures } from "../analysis/costs.ts";
+import { type ComparisonSet, type Group, spread } from "../analysis/groups.ts";
 import { METRICS } from "../analysis/metrics.ts";
-import { type CostFigures, costFigures } from "../costs.ts";
-import { ABSENT, formatBytes, formatDigits, formatNanoseconds } from "../format.ts";
-import { type ComparisonSet, type Group, spread } from "../groups.ts";
+import { ABSENT, formatBytes, formatDigits, formatNanoseconds } from "../text/format.ts";
 import { html, type Markup, panel, subjectName } from "./markup.ts";
 import { problemNote } from "./problem-note.ts";
 

@@ -1,6 +1,8 @@
 // What each engine says of itself, in one table that is folded away.
 
+import { type ComparisonSet, type Group, spread } from "../analysis/groups.ts";
 import { METRICS } from "../analysis/metrics.ts";
+import type { Row } from "../model/result.ts";
 import {
   ABSENT,
   formatBytes,
@@ -8,9 +10,7 @@ import {
   formatDigits,
   formatDuration,
   formatNanoseconds,
-} from "../format.ts";
-import { type ComparisonSet, type Group, spread } from "../groups.ts";
-import type { Row } from "../result.ts";
+} from "../text/format.ts";
 import { html, type Markup, panel, subjectName } from "./markup.ts";
 import { problemNote } from "./problem-note.ts";
 

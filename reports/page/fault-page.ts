@@ -1,7 +1,7 @@
 // The page of `engines --suite faults`: a table for each fault, with a sentence on what it is, and
 // one on what a lie means for a user.
 
-import { FAULT_NAMES, FAULTS } from "../fault-kinds.ts";
+import { FAULT_NAMES, FAULTS } from "../model/fault-kinds.ts";
 import {
   COLUMN_TITLES,
   cellOf,
@@ -12,8 +12,8 @@ import {
   liesOf,
   notesOf,
   verdictOf,
-} from "../fault-result.ts";
-import { formatCount, formatInstant } from "../format.ts";
+} from "../model/fault-result.ts";
+import { formatCount, formatInstant } from "../text/format.ts";
 import { html, type Markup } from "./markup.ts";
 import { htmlPage, pageHeader } from "./page.ts";
 

@@ -1,7 +1,7 @@
 // HTML templates that escape every value unless it is markup already.
 
-import type { Subject } from "../groups.ts";
-import { markupText, visibleText } from "../plain-text.ts";
+import type { Subject } from "../analysis/groups.ts";
+import { markupText, visibleText } from "../text/plain-text.ts";
 
 /** A piece of HTML, created only by `html` and `raw`. */
 export class Markup {

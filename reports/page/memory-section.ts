@@ -1,9 +1,9 @@
 // How throughput depends on the size of the memory, beside what was read from the device: so that
 // everybody sees whether the disk was measured. And how the costs grow with the data.
 
-import type { Choice, CurvePoint } from "../choice.ts";
-import { growthTable } from "../choice-growth.ts";
-import type { Subject } from "../groups.ts";
+import type { Subject } from "../analysis/groups.ts";
+import type { Choice, CurvePoint } from "../model/choice.ts";
+import { growthTable } from "../text/choice-growth.ts";
 import { chartFigure } from "./chart-figure.ts";
 import type { LineChart } from "./chart-spec.ts";
 import { html, type Markup } from "./markup.ts";

@@ -1,6 +1,10 @@
 // How the figures came about: what the reader set, the command, all settings, the machine, and what
 // the words mean.
 
+import { cacheOf, spread } from "../analysis/groups.ts";
+import { RANKING_RUNS_MIN } from "../analysis/verdict.ts";
+import { resumeTimes } from "../model/published.ts";
+import type { Environment, Result, Row } from "../model/result.ts";
 import {
   ABSENT,
   formatBytes,
@@ -10,11 +14,7 @@ import {
   formatDuration,
   formatInstant,
   formatNanoseconds,
-} from "../format.ts";
-import { cacheOf, spread } from "../groups.ts";
-import { resumeTimes } from "../published.ts";
-import type { Environment, Result, Row } from "../result.ts";
-import { RANKING_RUNS_MIN } from "../verdict.ts";
+} from "../text/format.ts";
 import { html, type Markup, panel } from "./markup.ts";
 
 export function methodSection(results: readonly Result[], labels: readonly string[]): Markup {

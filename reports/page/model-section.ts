@@ -1,13 +1,13 @@
 // What the stores wrote, kept and read in vain, beside what a cost model expects of such trees.
 
+import { type ComparisonSet, type Group, spread } from "../analysis/groups.ts";
 import {
   FALSE_READS,
   type Metric,
   SPACE_AMPLIFICATION,
   TABLE_WRITE_AMPLIFICATION,
 } from "../analysis/metrics.ts";
-import { ABSENT, formatDigits } from "../format.ts";
-import { type ComparisonSet, type Group, spread } from "../groups.ts";
+import { ABSENT, formatDigits } from "../text/format.ts";
 import { html, type Markup, panel, subjectName } from "./markup.ts";
 import { problemNote } from "./problem-note.ts";
 

@@ -7,10 +7,10 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "../palette.ts";
 import type { ChartSpec, ChartTheme, PageData } from "./chart-spec.ts";
 import { clientScript } from "./client-script.ts";
 import { html, type Markup, raw, scriptJson } from "./markup.ts";
+import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "./palette.ts";
 import { styleSheet } from "./style.ts";
 
 export function htmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
@@ -77,7 +77,7 @@ export function pageHeader(title: string, meta: string | undefined): Markup {
 
 /** The modules of the page's script. They become one, since the page may not load any. */
 const CLIENT = [
-  new URL("../format.ts", import.meta.url),
+  new URL("../text/format.ts", import.meta.url),
   new URL("../analysis/distributions.ts", import.meta.url),
   new URL("../analysis/noise.ts", import.meta.url),
   new URL("../analysis/compare.ts", import.meta.url),

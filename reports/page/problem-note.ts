@@ -1,6 +1,6 @@
 // The note below the name of a store in a table, if some of its values are unusable.
 
-import { describeProblems } from "../problems.ts";
+import { describeProblems } from "../analysis/problems.ts";
 import { html, type Markup } from "./markup.ts";
 
 /** Takes the arguments of `describeProblems`. Returns undefined without a problem. */

@@ -1,22 +1,12 @@
 // The panel "What each quorum costs and gives": one line per setting with its cost in throughput
 // and latency, and its benefit in fresh reads, kept writes and answered requests.
 
-import { overlapOf } from "../acknowledgements.ts";
+import { overlapOf } from "../analysis/acknowledgements.ts";
 import { describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
+import { faultText, type Spread, spread, targetText } from "../analysis/groups.ts";
+import { rateOf } from "../analysis/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
-import { listOf } from "../choice-sentences.ts";
-import {
-  ABSENT,
-  formatCount,
-  formatDigits,
-  formatDuration,
-  formatNanoseconds,
-  formatRate,
-} from "../format.ts";
-import { faultText, type Spread, spread, targetText } from "../groups.ts";
-import { rateOf } from "../latencies.ts";
-import { SPEED_METRICS } from "../problems.ts";
-import { isFarFromPrediction, listQuorumWarnings } from "../quorum-warnings.ts";
+import { SPEED_METRICS } from "../analysis/problems.ts";
 import {
   kindLatency,
   predictionError,
@@ -24,10 +14,20 @@ import {
   READS,
   stalenessChart,
   WRITES,
-} from "../quorums.ts";
-import type { Latency, Row, Staleness } from "../result.ts";
-import { isOfOthers } from "../store-names.ts";
-import { RANKING_RUNS_MIN, rankGroups } from "../verdict.ts";
+} from "../analysis/quorums.ts";
+import { RANKING_RUNS_MIN, rankGroups } from "../analysis/verdict.ts";
+import type { Latency, Row, Staleness } from "../model/result.ts";
+import { listOf } from "../text/choice-sentences.ts";
+import {
+  ABSENT,
+  formatCount,
+  formatDigits,
+  formatDuration,
+  formatNanoseconds,
+  formatRate,
+} from "../text/format.ts";
+import { isFarFromPrediction, listQuorumWarnings } from "../text/quorum-warnings.ts";
+import { isOfOthers } from "../text/store-names.ts";
 import { chartFigure } from "./chart-figure.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { html, type Markup, subjectName } from "./markup.ts";

@@ -5,19 +5,24 @@
 //     and no chart has both, as most clusters run in virtual time.
 //  3. How it was measured.
 
+import { measuredOf } from "../analysis/computed.ts";
+import { coresLines } from "../analysis/cores.ts";
+import {
+  type ComparisonSet,
+  comparisonSets,
+  labelResults,
+  subjectsOf,
+} from "../analysis/groups.ts";
 import type { Metric } from "../analysis/metrics.ts";
-import { measuredOf } from "../computed.ts";
-import { coresLines } from "../cores.ts";
-import { formatDuration, formatInstant } from "../format.ts";
-import { type ComparisonSet, comparisonSets, labelResults, subjectsOf } from "../groups.ts";
-import { type Judgement, judgements } from "../judgements.ts";
-import { resumeTimes } from "../published.ts";
-import { quorumLines } from "../quorums.ts";
-import type { Result } from "../result.ts";
-import { mixedAnswer } from "../same-work.ts";
-import { shortStoreNames } from "../store-names.ts";
-import { isVirtual, type SetVerdict, setVerdict } from "../verdict.ts";
-import { reportWarnings } from "../warnings.ts";
+import { quorumLines } from "../analysis/quorums.ts";
+import { mixedAnswer } from "../analysis/same-work.ts";
+import { isVirtual, type SetVerdict, setVerdict } from "../analysis/verdict.ts";
+import { resumeTimes } from "../model/published.ts";
+import type { Result } from "../model/result.ts";
+import { formatDuration, formatInstant } from "../text/format.ts";
+import { type Judgement, judgements } from "../text/judgements.ts";
+import { shortStoreNames } from "../text/store-names.ts";
+import { reportWarnings } from "../text/warnings.ts";
 import { renderAgreement } from "./agreement-section.ts";
 import { answerSection, choiceOf } from "./answer-section.ts";
 import type { ChartSpec } from "./chart-spec.ts";

@@ -2,14 +2,14 @@
 // answer, and one table with what each did and what it may lose. It has few columns, so that a
 // phone shows them all.
 
-import { lossOf } from "../acknowledgements.ts";
-import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../format.ts";
-import { type Group, type Spread, spread } from "../groups.ts";
-import { rateOf, rowClock, settledRateOf, totalLatency } from "../latencies.ts";
-import { SPEED_METRICS } from "../problems.ts";
-import type { Row } from "../result.ts";
-import type { MixedAnswer } from "../same-work.ts";
-import { rankingFigure, type SetVerdict } from "../verdict.ts";
+import { lossOf } from "../analysis/acknowledgements.ts";
+import { type Group, type Spread, spread } from "../analysis/groups.ts";
+import { rateOf, rowClock, settledRateOf, totalLatency } from "../analysis/latencies.ts";
+import { SPEED_METRICS } from "../analysis/problems.ts";
+import type { MixedAnswer } from "../analysis/same-work.ts";
+import { rankingFigure, type SetVerdict } from "../analysis/verdict.ts";
+import type { Row } from "../model/result.ts";
+import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../text/format.ts";
 import { mixText } from "./answer-section.ts";
 import { html, type Markup, subjectName } from "./markup.ts";
 import { problemNote } from "./problem-note.ts";

@@ -1,8 +1,8 @@
 // Charts of what engines and the system reported about once a second: size, debt, amplification,
 // processor and device. A counter is drawn by its growth between two samples.
 
-import type { ComparisonSet } from "../groups.ts";
-import type { Row } from "../result.ts";
+import type { ComparisonSet } from "../analysis/groups.ts";
+import type { Row } from "../model/result.ts";
 import type { ChartSeries, LineChart } from "./chart-spec.ts";
 import { significant, storesOf } from "./charts.ts";
 import { type Points, type TimeChartPlan, timeChart } from "./time-charts.ts";

@@ -1,19 +1,6 @@
 // The section of one comparison set: verdict, charts, table and notes.
 
-import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics.ts";
-import type { Choice } from "../choice.ts";
-import { choiceReasons } from "../choice-sentences.ts";
-import { isTooShort } from "../cores.ts";
-import { busyMsOf, mergeEvents } from "../events.ts";
-import {
-  ABSENT,
-  formatBytes,
-  formatCount,
-  formatDigits,
-  formatDuration,
-  formatNanoseconds,
-  formatRate,
-} from "../format.ts";
+import { isTooShort } from "../analysis/cores.ts";
 import {
   type ComparisonSet,
   cacheOf,
@@ -22,7 +9,7 @@ import {
   medianRun,
   type Spread,
   spread,
-} from "../groups.ts";
+} from "../analysis/groups.ts";
 import {
   ANSWERS,
   isAllFailed,
@@ -34,16 +21,29 @@ import {
   rateOfOperation,
   settledRateOf,
   totalLatency,
-} from "../latencies.ts";
-import { EVENT_COLOURS } from "../palette.ts";
-import { markName, SPEED_METRICS } from "../problems.ts";
-import type { Latency, OperationResult, Row, RowEvent } from "../result.ts";
-import { rankingFigure, type SetVerdict } from "../verdict.ts";
+} from "../analysis/latencies.ts";
+import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics.ts";
+import { markName, SPEED_METRICS } from "../analysis/problems.ts";
+import { rankingFigure, type SetVerdict } from "../analysis/verdict.ts";
+import type { Choice } from "../model/choice.ts";
+import { busyMsOf, mergeEvents } from "../model/events.ts";
+import type { Latency, OperationResult, Row, RowEvent } from "../model/result.ts";
+import { choiceReasons } from "../text/choice-sentences.ts";
+import {
+  ABSENT,
+  formatBytes,
+  formatCount,
+  formatDigits,
+  formatDuration,
+  formatNanoseconds,
+  formatRate,
+} from "../text/format.ts";
 import { mixText } from "./answer-section.ts";
 import { chartFigure } from "./chart-figure.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { barChart, percentileChart } from "./charts.ts";
 import { html, type Markup, panel, raw, subjectName } from "./markup.ts";
+import { EVENT_COLOURS } from "./palette.ts";
 import { problemNote } from "./problem-note.ts";
 import {
   deviceChart,

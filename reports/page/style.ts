@@ -1,6 +1,6 @@
 // The style sheet of the page for light and dark themes and for print.
 
-import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "../palette.ts";
+import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "./palette.ts";
 
 /** The classes `c0`, `c1`, ... are the colours of subjects. */
 export function styleSheet(): string {

@@ -1,6 +1,7 @@
 // How figures depend on a setting that was varied: a line for each store, and a chart for each
 // benchmark and each value of a second such setting. One control changes the figure of them all.
 
+import type { Spread, Subject } from "../analysis/groups.ts";
 import {
   METRICS,
   type Metric,
@@ -8,9 +9,14 @@ import {
   P99,
   SETTLED_OPS_PER_SEC,
 } from "../analysis/metrics.ts";
-import type { Spread, Subject } from "../groups.ts";
-import { describeProblems, findGroupProblem } from "../problems.ts";
-import { type Sweep, type SweepLine, settingName, sweepsOf, valueText } from "../sweeps.ts";
+import { describeProblems, findGroupProblem } from "../analysis/problems.ts";
+import {
+  type Sweep,
+  type SweepLine,
+  settingName,
+  sweepsOf,
+  valueText,
+} from "../analysis/sweeps.ts";
 import { chartControls, chartFigure } from "./chart-figure.ts";
 import { labelMetric, spreadForChart } from "./chart-metrics.ts";
 import type { ChartProblem, ChartSeries, FigureUnit, LineChart } from "./chart-spec.ts";

@@ -2,8 +2,7 @@
 // events under them, and the engines' own figures. Each run has a view; the median run of each
 // group is shown first.
 
-import { busyMsOf, mergeEvents } from "../events.ts";
-import { type ComparisonSet, type Group, measuresHarness, medianRun } from "../groups.ts";
+import { type ComparisonSet, type Group, measuresHarness, medianRun } from "../analysis/groups.ts";
 import {
   intervalName,
   isAllFailed,
@@ -11,8 +10,9 @@ import {
   mergeEncoded,
   rowClock,
   succeededOf,
-} from "../latencies.ts";
-import type { Interval, Latency, Loop, Row, RowEvent } from "../result.ts";
+} from "../analysis/latencies.ts";
+import { busyMsOf, mergeEvents } from "../model/events.ts";
+import type { Interval, Latency, Loop, Row, RowEvent } from "../model/result.ts";
 import type {
   ChartChoice,
   ChartSeries,

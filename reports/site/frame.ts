@@ -2,7 +2,7 @@
 //
 // Pages link to each other by relative paths, so a site works under any address, and from a folder.
 
-import type { Outcome } from "../agreement-schema.ts";
+import type { Outcome } from "../model/agreement.ts";
 import { clientScript } from "../page/client-script.ts";
 import { html, type Markup } from "../page/markup.ts";
 import { styleSheet } from "../page/style.ts";

@@ -1,9 +1,9 @@
 // The figures of one question over the versions of its stores, with the points where they changed.
 // The chart is plain SVG, so that it needs no script.
 
-import { formatNanoseconds, formatRate } from "../format.ts";
 import { html, type Markup } from "../page/markup.ts";
-import { assignSlots, PALETTE } from "../palette.ts";
+import { assignSlots, PALETTE } from "../page/palette.ts";
+import { formatNanoseconds, formatRate } from "../text/format.ts";
 import { compareVersions, type Entry } from "./catalogue.ts";
 
 /** Returns where the level of a series changes: `index` is that of the first value after it. */

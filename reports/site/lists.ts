@@ -1,7 +1,7 @@
 // The pages of a site that are about all results: who leads, the list of results, the rules, and
 // the table of all runs.
 
-import { RATIO_CHANGE_MAX } from "../agreement.ts";
+import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
 import { html, type Markup, raw } from "../page/markup.ts";
 import {
   answersOf,

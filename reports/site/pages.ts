@@ -1,10 +1,10 @@
 // The page of one result, and that of one question with all its results.
 
-import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../format.ts";
+import type { Result } from "../model/result.ts";
 import { renderAgreement } from "../page/agreement-section.ts";
 import { claimsSection } from "../page/claims-section.ts";
 import { html, type Markup } from "../page/markup.ts";
-import type { Result } from "../result.ts";
+import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../text/format.ts";
 import { type Entry, type Listed, oldVersions, type SiteSettings, stands } from "./catalogue.ts";
 import {
   byline,

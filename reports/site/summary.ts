@@ -3,20 +3,8 @@
 // Stores stand side by side only if one result has measured them, at equal settings. Results of the
 // same question, which is the same work on the same kind of machine, stand below each other.
 
-import { AGREEMENT_CLAIM } from "../agreement.ts";
-import type { Outcome } from "../agreement-schema.ts";
+import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
-import type { Choice } from "../choice.ts";
-import {
-  describeStartsNeeded,
-  findOpenPairs,
-  labelOf,
-  rangeOf,
-  rivalsOf,
-} from "../choice-sentences.ts";
-import { countedRepeat } from "../claims.ts";
-import { formatCsv } from "../files/csv-text.ts";
-import { formatBytes, formatDigits } from "../format.ts";
 import {
   type ComparisonSet,
   comparisonSets,
@@ -27,18 +15,30 @@ import {
   type Spread,
   spread,
   subjectsOf,
-} from "../groups.ts";
-import { findGroupProblem } from "../problems.ts";
-import { fingerprintRows } from "../provenance.ts";
-import { addressOf, digestOf, type Published } from "../published.ts";
-import type { Environment, Result, Row } from "../result.ts";
+} from "../analysis/groups.ts";
+import { findGroupProblem } from "../analysis/problems.ts";
+import { fingerprintRows } from "../analysis/provenance.ts";
 import {
   chooseRankingMetric,
   listContenders,
   rankingFigure,
   type SetVerdict,
   setVerdict,
-} from "../verdict.ts";
+} from "../analysis/verdict.ts";
+import { formatCsv } from "../files/csv-text.ts";
+import type { Outcome } from "../model/agreement.ts";
+import type { Choice } from "../model/choice.ts";
+import { countedRepeat } from "../model/claims.ts";
+import { addressOf, digestOf, type Published } from "../model/published.ts";
+import type { Environment, Result, Row } from "../model/result.ts";
+import {
+  describeStartsNeeded,
+  findOpenPairs,
+  labelOf,
+  rangeOf,
+  rivalsOf,
+} from "../text/choice-sentences.ts";
+import { formatBytes, formatDigits } from "../text/format.ts";
 
 export interface StoreStanding extends Spread {
   /** With its settings, and its durability where that is not the one that was asked for. */

@@ -2,16 +2,16 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../bench/cli/numbers.ts";
-import { ProgressView } from "../../bench/cli/progress.ts";
-import { ycsbStatusLine } from "../../bench/cli/ycsb-files.ts";
-import { DataDir } from "../../bench/data-dir.ts";
+import { ycsbStatusLine } from "../../bench/cli/commands/ycsb/files.ts";
+import { ProgressView } from "../../bench/cli/terminal/progress.ts";
 import { captureEnvironment, environmentChecks } from "../../bench/doctor/environment.ts";
-import { offerHugePages } from "../../bench/huge-pages.ts";
 import { measureClock, SparseClock } from "../../bench/measure/clock.ts";
 import { judgeLateness } from "../../bench/measure/lateness.ts";
+import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../bench/spec/numbers.ts";
+import { DataDir } from "../../bench/system/data-dir.ts";
+import { offerHugePages } from "../../bench/system/huge-pages.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { resultSchema } from "../../reports/result.ts";
+import { resultSchema } from "../../reports/model/result.ts";
 import { VirtualTime } from "./virtual-time.ts";
 
 describe("numbers", () => {

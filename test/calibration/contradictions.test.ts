@@ -1,7 +1,7 @@
 // A property of all outputs together: whatever the result, no two of them contradict each other.
 
 import { expect, test } from "vitest";
-import type { Result } from "../../reports/result.ts";
+import type { Result } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import {
   type Answer,

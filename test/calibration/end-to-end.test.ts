@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import type { Result } from "../../reports/result.ts";
+import type { Result } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { changedEngine } from "../support/changed-engine.ts";

@@ -3,9 +3,9 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../reports/groups.ts";
-import type { Result } from "../../reports/result.ts";
-import { overallVerdict, setVerdict } from "../../reports/verdict.ts";
+import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
+import { overallVerdict, setVerdict } from "../../reports/analysis/verdict.ts";
+import type { Result } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import { type Answer, askAdvice, askChoose, askClaims, askReport, askSite } from "./outputs.ts";
 import { generateResult, nameStore, type Store } from "./stores.ts";

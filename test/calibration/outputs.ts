@@ -1,18 +1,18 @@
 // Asks each output of ringbench what it says about one result, and puts the answers into one form.
 
-import { choiceOf } from "../../bench/answers/choice.ts";
-import { cellsOf } from "../../bench/claims/cells.ts";
-import { judgeClaims } from "../../bench/claims/judge.ts";
-import { findAgreement } from "../../bench/claims/repeated.ts";
-import { runAdvice } from "../../bench/cli/quorum-run-advice.ts";
+import { runAdvice } from "../../bench/cli/commands/quorum/run-advice.ts";
+import { choiceOf } from "../../bench/methods/choose/choice.ts";
+import { cellsOf } from "../../bench/methods/claims/cells.ts";
+import { judgeClaims } from "../../bench/methods/claims/judge.ts";
+import { findAgreement } from "../../bench/methods/claims/repeated.ts";
 import type { PlannedRun } from "../../bench/plan/planned-run.ts";
-import { comparisonSets, subjectsOf } from "../../reports/groups.ts";
+import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
+import { setVerdict } from "../../reports/analysis/verdict.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { parsePublished, publishedText } from "../../reports/published.ts";
-import type { Result, Row } from "../../reports/result.ts";
+import { parsePublished, publishedText } from "../../reports/model/published.ts";
+import type { Result, Row } from "../../reports/model/result.ts";
 import { summaryOf } from "../../reports/site/summary.ts";
-import { setVerdict } from "../../reports/verdict.ts";
 import { WORKLOAD } from "./stores.ts";
 
 export interface Lead {

@@ -1,6 +1,6 @@
 // Generates results of stores whose speed, tail, debt and correctness are known.
 
-import type { Result, Row } from "../../reports/result.ts";
+import type { Result, Row } from "../../reports/model/result.ts";
 import type { Random } from "../../workloads/random.ts";
 import { drawSamples, type KnownStore } from "../reports/analysis/samples.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";

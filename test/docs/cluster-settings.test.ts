@@ -6,7 +6,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
 import { describe, expect, test } from "vitest";
-import { addClusterFlags } from "../../bench/cli/cluster-flags.ts";
+import { addClusterFlags } from "../../bench/cli/flags/cluster-flags.ts";
 import { type ClientOptions, limitsOf, READ_MODE } from "../../cluster/client/options.ts";
 import type { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts";

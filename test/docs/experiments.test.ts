@@ -4,8 +4,8 @@
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { SETTINGS } from "../../bench/settings/table.ts";
-import { STORE_TARGETS, type TargetKind } from "../../bench/settings/targets.ts";
+import { SETTINGS } from "../../bench/spec/table.ts";
+import { STORE_TARGETS, type TargetKind } from "../../bench/spec/targets.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/experiments.md", import.meta.url));
 const HEAD = "| setting | target | default | meaning |\n|---|---|---|---|\n";

@@ -5,8 +5,12 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { profileWords, settingRangeText, settingValueText } from "../../bench/cli/settings-text.ts";
-import { parseEngineSetting } from "../../bench/quantity.ts";
+import {
+  profileWords,
+  settingRangeText,
+  settingValueText,
+} from "../../bench/cli/commands/settings/text.ts";
+import { parseEngineSetting } from "../../bench/system/quantity.ts";
 import { declaredProfiles, declaredSettings } from "../../engines/declarations.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { settingDefault } from "../../engines/options.ts";

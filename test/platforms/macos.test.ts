@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { resultSchema } from "../../reports/result.ts";
+import { resultSchema } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { MAIN, runImitated } from "./imitated-run.ts";
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import type { Command, Option } from "commander";
-import { VERBS } from "../../bench/cli/verbs.ts";
+import { VERBS } from "../../bench/cli/commands.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { startProgram } from "./program.ts";
 
@@ -113,7 +113,7 @@ async function documentsWithoutSchema(room: string): Promise<[name: string, word
     "--out",
     out,
   );
-  const recorded = path.resolve("test/bench/gate/recorded");
+  const recorded = path.resolve("test/bench/methods/gate/recorded");
   const [base, head] = ["slower-base.json", "slower-head.json"].map((f) => path.join(recorded, f));
   return [
     ["gate compare", ["gate", "compare", base!, head!]],

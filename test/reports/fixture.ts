@@ -9,7 +9,7 @@ import type {
   OperationResult,
   Result,
   Row,
-} from "../../reports/result.ts";
+} from "../../reports/model/result.ts";
 
 export interface RowOptions {
   readonly engine?: string;

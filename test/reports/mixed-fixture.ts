@@ -1,6 +1,6 @@
 // Made-up runs of an engine, a cluster and Redis that did the same work.
 
-import type { ClusterSettings, Row } from "../../reports/result.ts";
+import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { makeRow } from "./fixture.ts";
 
 export const CLUSTER: ClusterSettings = {

@@ -1,7 +1,7 @@
 // Made-up runs of clusters whose reads were judged. Histograms take the time of a fixture, so all
 // rows share those of one.
 
-import type { Result, Row, Staleness } from "../../reports/result.ts";
+import type { Result, Row, Staleness } from "../../reports/model/result.ts";
 import { makeComparison, makeResult, makeRow, seededRandom } from "./fixture.ts";
 
 export interface QuorumOptions {

@@ -1,7 +1,7 @@
 // Clusters whose nodes are processes, as `cluster up` starts them. The command itself runs in the
 // process of the tests, which saves the start of another one for each cluster.
 
-import type { Exit } from "../../bench/usage.ts";
+import type { Exit } from "../../bench/system/usage.ts";
 import { cli, type Ended, heardCli, type Said } from "../bench/cli/run-cli.ts";
 
 interface StartedNode {

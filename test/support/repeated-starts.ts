@@ -1,8 +1,8 @@
 // For tests of what a comparison makes of its starts: only the first start of each engine is a real
-// one, since each takes a process and a second. `test/bench/answers/starts.test.ts` has real ones.
+// one, since each takes a process and a second. `test/bench/methods/choose/trials.test.ts` has real ones.
 
 import { vi } from "vitest";
-import { SideBySide } from "../../bench/answers/starts.ts";
+import { SideBySide } from "../../bench/methods/choose/trials.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 
 /** Later starts repeat the figures of the first, until `vi.restoreAllMocks`. */

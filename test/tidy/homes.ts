@@ -21,7 +21,7 @@ const DB_BENCH: Home = {
   reason: "runs the native db_bench and rivals beside the engines",
 };
 const COMMIT: Home = {
-  path: "bench/package-info.ts",
+  path: "bench/system/package-info.ts",
   reason: "finds package.json, and asks git which commit was measured",
 };
 const PROCESSES: Home = {
@@ -41,7 +41,7 @@ const COMMANDS: Home = {
   reason: "runs commands of the user as faults, and reads their errors",
 };
 const GATE: Home = {
-  path: "bench/gate/",
+  path: "bench/methods/gate/",
   reason: "checks versions out, and runs each in a process of its own",
 };
 const GUARD: Home = {
@@ -61,7 +61,7 @@ const RUNNER: Home = {
   reason: "measures engines in processes of their own, with bounds and files of the real machine",
 };
 const LIMITS: Home = {
-  path: "bench/memory-group.ts",
+  path: "bench/system/memory-group.ts",
   reason: "tells the kernel by its files, and asks systemd to start the command anew",
 };
 const MICRO_THREADS: Home = {
@@ -162,10 +162,10 @@ export const BANS: readonly Ban[] = [
         reason: "tells its parent, synchronously, how far it got",
       },
       { path: "bench/doctor/environment.ts", reason: "describes the machine" },
-      { path: "bench/data-dir.ts", reason: "makes the folders that engines are run in" },
+      { path: "bench/system/data-dir.ts", reason: "makes the folders that engines are run in" },
       { path: "bench/live/live-page.ts", reason: "reads the page that it serves" },
       { path: "bench/plan/user-modules.ts", reason: "follows imports through links, as Node does" },
-      { path: "bench/input-file.ts", reason: "reads the files that users name" },
+      { path: "bench/system/input-file.ts", reason: "reads the files that users name" },
       { path: "bench/cli/", reason: "checks and writes the folders that a command line names" },
       GATE,
       PROCESSES,
@@ -209,8 +209,11 @@ export const BANS: readonly Ban[] = [
       TESTS,
       SCRIPTS,
       { path: "engines/storage/save-file.ts", reason: "writes in place what has no other way" },
-      { path: "bench/cli/repair-cluster.ts", reason: "writes to a folder that it has just made" },
-      { path: "bench/cli/sim-thread.ts", reason: "writes new files only" },
+      {
+        path: "bench/cli/commands/repair/cluster.ts",
+        reason: "writes to a folder that it has just made",
+      },
+      { path: "bench/cli/commands/sim/thread.ts", reason: "writes new files only" },
       { path: "bench/fault-suite/", reason: "makes stores to damage" },
       LIMITS,
       PROCESSES,
@@ -234,7 +237,10 @@ export const BANS: readonly Ban[] = [
       { path: "test/bench/live/", reason: "reads that page" },
       { path: "cluster/server/http.ts", reason: "metrics and the status page of a node" },
       { path: "test/bench/faults/", reason: "connects through that wire" },
-      { path: "test/bench/cli/cluster-up.test.ts", reason: "takes ports that a cluster wants" },
+      {
+        path: "test/bench/cli/commands/cluster/cluster-up.test.ts",
+        reason: "takes ports that a cluster wants",
+      },
       { path: "cluster/transport/grpc/access.ts", reason: "who may connect to a node" },
       { path: "test/cluster/server/", reason: "connects to nodes, and does not behave" },
       { path: "bench/stores/served/etcd.ts", reason: "compares certificates with addresses" },
@@ -252,7 +258,7 @@ export const BANS: readonly Ban[] = [
     homes: [
       { path: "cluster/transport/grpc/", reason: "the transport between processes" },
       { path: "cluster/server/", reason: "opens it for a node" },
-      { path: "bench/cli/cluster-connection.ts", reason: "says who asks" },
+      { path: "bench/cli/flags/cluster-connection.ts", reason: "says who asks" },
       { path: "bench/agents/", reason: "between a runner and its agents" },
       { path: "bench/stores/served/etcd.ts", reason: "etcd speaks it" },
       SCRIPTS,
@@ -273,7 +279,10 @@ export const BANS: readonly Ban[] = [
         reason: "has strace watch a process that writes",
       },
       { path: "bench/fault-suite/strace.ts", reason: "finds out whether strace works here" },
-      { path: "bench/cli/new-tarball.ts", reason: "lets npm pack ringbench for a new project" },
+      {
+        path: "bench/cli/commands/new/tarball.ts",
+        reason: "lets npm pack ringbench for a new project",
+      },
       { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
       { path: "bench/stores/served/cassandra-programs.ts", reason: "lets Maven download them" },
       RUNNER,
@@ -293,7 +302,7 @@ export const BANS: readonly Ban[] = [
       },
       { path: "engines/lsm/worker-thread.ts", reason: "the other end of it" },
       { path: "engines/storage/process-limits.ts", reason: "workers keep fewer files open" },
-      { path: "bench/cli/work-thread.ts", reason: "hears Ctrl-C while long work goes on" },
+      { path: "bench/run/worker/work-thread.ts", reason: "hears Ctrl-C while long work goes on" },
       { path: "engines/threads/", reason: "lets several threads use an engine" },
       { path: "engines/conformance/thread.ts", reason: "tests an engine from another thread" },
       { path: "engines/conformance/threads.ts", reason: "starts that thread" },
@@ -314,8 +323,14 @@ export const BANS: readonly Ban[] = [
     homes: [
       { path: "engines/native/sqlite.ts", reason: "the adapter" },
       { path: "test/engines/storage/lock-holder.ts", reason: "locks a folder as release 0.1 did" },
-      { path: "bench/gate/run-history.ts", reason: "the runs of many commits, in one file" },
-      { path: "test/bench/gate/metrics.test.ts", reason: "reads a history as earlier releases do" },
+      {
+        path: "bench/methods/gate/run-history.ts",
+        reason: "the runs of many commits, in one file",
+      },
+      {
+        path: "test/bench/methods/gate/metrics.test.ts",
+        reason: "reads a history as earlier releases do",
+      },
       { path: "test/engines/native/", reason: "hears what the adapter asks of it" },
       GUARD,
       GUARD_TEST,
@@ -338,7 +353,10 @@ export const BANS: readonly Ban[] = [
         reason: "loads optional packages, or says they are absent",
       },
       { path: "reports/page/page.ts", reason: "resolves the file of chart.js" },
-      { path: "reports/draw-charts.ts", reason: "runs the page's script, compiled for browsers" },
+      {
+        path: "reports/files/draw-charts.ts",
+        reason: "runs the page's script, compiled for browsers",
+      },
       { path: "engines/storage/xxhash.ts", reason: "resolves the binary of xxhash-wasm" },
       {
         path: "test/engines/storage/mapped-tail.test.ts",

@@ -61,7 +61,7 @@ test("checkFolderCircles finds folders of bench/ that import each other by other
     "bench/run/d.ts": "",
     "bench/plan/b.ts": "",
     "bench/plan/c.ts": 'import "../quantity.ts";\nimport "../run/d.ts";\n',
-    "bench/quantity.ts": "",
+    "bench/system/quantity.ts": "",
   };
   expect(places(checkFolderCircles(planted(files)))).toEqual(["bench/plan/c.ts:2"]);
   const oneWay = { ...files, "bench/plan/c.ts": 'import "./b.ts";\n' };

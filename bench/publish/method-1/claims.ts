@@ -6,12 +6,12 @@
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
 import type { Metric } from "../../../reports/analysis/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
-import type { ClaimCase, ClaimVerdict } from "../../../reports/claims.ts";
-import type { Row } from "../../../reports/result.ts";
-import type { Cell } from "../../claims/cells.ts";
-import { type Check, listCases } from "../../claims/checks.ts";
-import { parseClaim } from "../../claims/claim.ts";
-import { countChecks, type GivenClaim } from "../../claims/judge.ts";
+import type { ClaimCase, ClaimVerdict } from "../../../reports/model/claims.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import type { Cell } from "../../methods/claims/cells.ts";
+import { type Check, listCases } from "../../methods/claims/checks.ts";
+import { parseClaim } from "../../methods/claims/claim.ts";
+import { countChecks, type GivenClaim } from "../../methods/claims/judge.ts";
 import { wilson } from "../../staleness/confidence.ts";
 import { type Interval, Noise, type Runs } from "./noise.ts";
 

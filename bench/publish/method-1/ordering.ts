@@ -5,7 +5,7 @@
 // variance, and the error rate is divided among them (Bonferroni).
 
 import { quantileOfT } from "../../../reports/analysis/distributions.ts";
-import type { Choice, OrderedPair } from "../../../reports/choice.ts";
+import type { Choice, OrderedPair } from "../../../reports/model/choice.ts";
 
 const ERROR_RATE = 0.01;
 const MARGIN = Math.log(1.05);

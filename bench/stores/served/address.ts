@@ -5,8 +5,8 @@
 //  I2. Each part of an address is used, or refused by its name, and so is TLS.
 //  I3. No message has a name, a password or the value of a parameter.
 
-import { StoreError } from "../../store-error.ts";
-import { withoutPasswords } from "../../without-passwords.ts";
+import { StoreError } from "../../system/store-error.ts";
+import { withoutPasswords } from "../../system/without-passwords.ts";
 import { RULES } from "./address-rules.ts";
 import { loginOf } from "./login.ts";
 import { MEMBERS, type ServedKind } from "./served-store.ts";

@@ -1,6 +1,6 @@
 // What Cassandra and its driver refuse, as errors of ringbench.
 
-import { StoreError, type StoreErrorCode } from "../../store-error.ts";
+import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 
 const PASSWORD_CURE = "give the name and the password as cassandra://NAME:PASSWORD@HOST:PORT";
 const TABLETS_CURE =

@@ -11,7 +11,7 @@
 
 import type { Client, ClientOptions, Host, QueryOptions } from "cassandra-driver";
 import type { Found, StoreClient } from "../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../store-error.ts";
+import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
 import { cassandraError } from "./cassandra-errors.ts";
 import {
   canReach,

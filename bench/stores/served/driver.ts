@@ -1,7 +1,7 @@
 // The drivers of stores: packages that a user installs for the stores he has.
 
 import { installedVersion } from "../../../engines/native/package.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 
 /** Rejects with STORE_PACKAGE, in one line, when the package is not installed or does not load. */
 export async function loadDriver<T>(packageName: string, load: () => Promise<T>): Promise<T> {

@@ -31,7 +31,7 @@ import {
 import { loadSync } from "@grpc/proto-loader";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError, type StoreErrorCode } from "../../store-error.ts";
+import { STORE_ERRORS, StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 import { type Login, loginOf } from "./login.ts";
 import {
   MEMBERS,

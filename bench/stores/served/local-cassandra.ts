@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import type { types } from "cassandra-driver";
 import type { Durability } from "../../../engines/engine.ts";
 import type { LinkWorld } from "../../faults/server-links.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import { cassandraArchives } from "./cassandra-programs.ts";
 import { loadDriver } from "./driver.ts";
 import {

@@ -3,7 +3,7 @@
 import { HOST } from "../../faults/free-ports.ts";
 import { PeerProxy } from "../../faults/peer-proxy.ts";
 import type { LinkWorld } from "../../faults/server-links.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import {
   type LocalOptions,
   type LocalServers,

@@ -15,7 +15,7 @@ import type { Client } from "pg";
 import type { Durability } from "../../../engines/engine.ts";
 import { HOST } from "../../faults/free-ports.ts";
 import type { LinkWorld } from "../../faults/server-links.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import { loadDriver } from "./driver.ts";
 import {
   type LocalOptions,

@@ -7,7 +7,7 @@
 //  2. The others are told whom to copy, as soon as they know it.
 
 import type { LinkWorld } from "../../faults/server-links.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import { askRedis, factsIn, REDIS_LOGS, redisStart } from "./local-redis.ts";
 import {
   type LocalOptions,

@@ -8,7 +8,7 @@ import net from "node:net";
 import type { Durability } from "../../../engines/engine.ts";
 import { HOST } from "../../faults/free-ports.ts";
 import type { LinkWorld } from "../../faults/server-links.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import {
   type LocalOptions,
   type LocalServers,

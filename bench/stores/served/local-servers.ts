@@ -6,7 +6,7 @@ import assert from "node:assert";
 import { HOST } from "../../faults/free-ports.ts";
 import { type LinkWorld, ServerLinks } from "../../faults/server-links.ts";
 import { ServerNetwork } from "../../faults/server-network.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import { type PortBlock, takePorts, takePortsAgain } from "./port-block.ts";
 import { ServerFolder } from "./server-folder.ts";
 import { ServerProcesses } from "./server-processes.ts";

@@ -1,6 +1,6 @@
 // What the address of a store says beside its place.
 
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 
 export interface Login {
   /** Both are empty when the address names nobody. */

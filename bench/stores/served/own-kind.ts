@@ -1,7 +1,7 @@
 // A store of the user's own: a module that exports a ServedKind.
 
 import { importUserModule } from "../../../engines/user-module.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import type { ServedKind } from "./served-store.ts";
 
 /** Rejects with STORE_ADDRESS when there is no such module, or it exports no ServedKind. */

@@ -5,7 +5,7 @@
 
 import type { Client } from "pg";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
-import { StoreError, type StoreErrorCode } from "../../store-error.ts";
+import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 import { loginOf } from "./login.ts";
 import { MEMBERS } from "./served-store.ts";
 

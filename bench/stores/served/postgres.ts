@@ -11,7 +11,7 @@
 
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../store-error.ts";
+import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
 import { loadDriver } from "./driver.ts";
 import { Connection, closeAll, type Row, Servers } from "./postgres-connection.ts";
 import { labelsOf, type ServerFacts } from "./postgres-labels.ts";

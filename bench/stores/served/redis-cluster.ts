@@ -8,7 +8,7 @@
 import type { RedisClientType, RedisClusterType } from "redis";
 import { installedVersion } from "../../../engines/native/package.ts";
 import type { Found, StoreClient } from "../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../store-error.ts";
+import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
 import { bufferOf, loadDriver } from "./driver.ts";
 import { loginOf } from "./login.ts";
 import {

@@ -2,9 +2,9 @@
 // and errors, what they say of themselves, and the names of the keys that ringbench writes.
 
 import type { RedisClientType } from "redis";
-import type { StorePromise } from "../../../reports/result.ts";
+import type { StorePromise } from "../../../reports/model/result.ts";
 import type { Found } from "../../measure/store-client.ts";
-import { StoreError, type StoreErrorCode } from "../../store-error.ts";
+import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 import { bufferOf } from "./driver.ts";
 import { productOf, redisLog } from "./redis-log.ts";
 import type { SpaceOwner, StoreUse } from "./served-store.ts";

@@ -10,7 +10,7 @@
 // Durability is what the server is configured for (redis-log.ts).
 
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../store-error.ts";
+import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
 import { bufferOf, loadDriver } from "./driver.ts";
 import {
   acknowledgedBy,

@@ -6,9 +6,9 @@
 
 import type { Durability } from "../../../engines/engine.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
-import type { StorePromise } from "../../../reports/result.ts";
+import type { StorePromise } from "../../../reports/model/result.ts";
 import type { StoreClient } from "../../measure/store-client.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 
 /** The parameter of an address that has its other servers: HOST:PORT,HOST:PORT. */
 export const MEMBERS = "members";

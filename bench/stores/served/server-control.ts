@@ -6,7 +6,7 @@ import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
 import { text } from "node:stream/consumers";
-import { StoreError, type StoreErrorCode } from "../../store-error.ts";
+import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 import { CONTROL } from "./server-folder.ts";
 
 export interface ServerCommand {

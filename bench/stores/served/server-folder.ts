@@ -9,9 +9,9 @@ import path from "node:path";
 import { type FolderLock, LOCK_NAME } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
-import { atExit } from "../../at-exit.ts";
-import { makeFolders, removeFolders } from "../../data-dir.ts";
-import { StoreError } from "../../store-error.ts";
+import { atExit } from "../../system/at-exit.ts";
+import { makeFolders, removeFolders } from "../../system/data-dir.ts";
+import { StoreError } from "../../system/store-error.ts";
 
 /** Lists the servers, and marks the folder as made by ringbench. */
 const MARK = "ringbench-servers";

@@ -9,10 +9,10 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
-import { atExit } from "../../at-exit.ts";
 import type { Timer } from "../../measure/timer.ts";
-import { MemoryGroups } from "../../memory-group.ts";
-import { StoreError } from "../../store-error.ts";
+import { atExit } from "../../system/at-exit.ts";
+import { MemoryGroups } from "../../system/memory-group.ts";
+import { StoreError } from "../../system/store-error.ts";
 
 /**
  * The shell that becomes the server, once it gets a line. Before, it starts the one that waits for

@@ -3,7 +3,7 @@
 import type { Durability } from "../../../engines/engine.ts";
 import type { LinkWorld } from "../../faults/server-links.ts";
 import { networkMisfit } from "../../faults/server-network.ts";
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import type { LocalOptions, LocalServers } from "./local-servers.ts";
 
 export interface LocalShape extends LocalOptions {

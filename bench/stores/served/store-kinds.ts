@@ -1,6 +1,6 @@
 // The kinds of stores that people run, by their addresses.
 
-import { StoreError } from "../../store-error.ts";
+import { StoreError } from "../../system/store-error.ts";
 import { PASSWORD_VARIABLE, placeIn, readAddress } from "./address.ts";
 import { OTHER_SPELLINGS } from "./address-rules.ts";
 import { loadOwnKind } from "./own-kind.ts";

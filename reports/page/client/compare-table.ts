@@ -5,7 +5,7 @@ import { type Comparison, compare } from "../../analysis/compare.ts";
 import { describeVerdict, formatInterval } from "../../analysis/comparison-text.ts";
 import type { Samples } from "../../analysis/noise.ts";
 import { rank } from "../../analysis/ranking.ts";
-import { ABSENT, formatDigits } from "../../format.ts";
+import { ABSENT, formatDigits } from "../../text/format.ts";
 import type { CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.ts";
 import { figureText } from "./lines.ts";
 import type { Live } from "./page.ts";

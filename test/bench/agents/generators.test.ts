@@ -17,7 +17,7 @@ import { completeOptions } from "../../../engines/options.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64, encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
-import { resultSchema } from "../../../reports/result.ts";
+import { resultSchema } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { engineForOneThread } from "../../support/changed-engine.ts";

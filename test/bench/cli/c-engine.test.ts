@@ -5,8 +5,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { ConformDocument } from "../../../bench/cli/conform-document.ts";
-import { faultResultSchema } from "../../../reports/fault-result.ts";
+import type { ConformDocument } from "../../../bench/cli/commands/conform/document.ts";
+import { faultResultSchema } from "../../../reports/model/fault-result.ts";
 import { hasProgram } from "../../skips/skips.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");

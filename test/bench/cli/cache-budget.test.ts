@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse } from "yaml";
 import { layOut } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/registry.ts";
-import { resultSchema } from "../../../reports/result.ts";
+import { resultSchema } from "../../../reports/model/result.ts";
 import { cli } from "./run-cli.ts";
 
 const KIB = 1024;

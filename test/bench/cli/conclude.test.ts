@@ -1,10 +1,10 @@
 // Goal: the text of a result says what its runs can tell, and marks what was too short.
 
 import { expect, test } from "vitest";
-import { conclude } from "../../../bench/cli/conclude.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
-import { Exit } from "../../../bench/usage.ts";
-import type { Row } from "../../../reports/result.ts";
+import { conclude } from "../../../bench/cli/terminal/conclude.ts";
+import { Exit } from "../../../bench/system/usage.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
 async function textOf(rows: readonly Row[]): Promise<string> {

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { DataDir, leftoverDataDirs, makeFolders } from "../../../bench/data-dir.ts";
+import { DataDir, leftoverDataDirs, makeFolders } from "../../../bench/system/data-dir.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { cli } from "./run-cli.ts";
 

@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { expect, test } from "vitest";
-import { Interrupt } from "../../../bench/cli/interrupt.ts";
+import { Interrupt } from "../../../bench/cli/terminal/interrupt.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 function setUp() {

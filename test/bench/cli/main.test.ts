@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { resultSchema } from "../../../reports/result.ts";
+import { resultSchema } from "../../../reports/model/result.ts";
 import { commandSurface } from "../../promises/surface.ts";
 import { cli } from "./run-cli.ts";
 

@@ -3,7 +3,7 @@ import { checkLimit, checkLimits } from "../../../bench/cli/memory-limits.ts";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { sharedWorkloadOf } from "../../../bench/targets/run-target.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { clusterOf, runOf } from "../run/runs.ts";
 
 const MIB = 2 ** 20;

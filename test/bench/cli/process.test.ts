@@ -5,8 +5,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { canLimitMemory } from "../../../bench/memory-group.ts";
-import { resultSchema } from "../../../reports/result.ts";
+import { canLimitMemory } from "../../../bench/system/memory-group.ts";
+import { resultSchema } from "../../../reports/model/result.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const ENDLESS = ["--operations", "1e12", "--records", "1000", "--benchmarks", "readrandom"];

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { Result } from "../../../reports/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { changedEngine } from "../../support/changed-engine.ts";
 import { freePort } from "../../support/free-port.ts";
 import { cli } from "./run-cli.ts";

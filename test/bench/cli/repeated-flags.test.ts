@@ -4,11 +4,11 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Command, Option } from "commander";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { measuredWords } from "../../../bench/cli/commands/gate/flags.ts";
+import { VERBS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
-import { measuredWords } from "../../../bench/cli/gate-flags.ts";
 import { main, type Verbs } from "../../../bench/cli/program.ts";
-import { VERBS } from "../../../bench/cli/verbs.ts";
-import type { Result } from "../../../reports/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "./new-dir.ts";
 import { cli } from "./run-cli.ts";
 

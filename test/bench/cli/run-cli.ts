@@ -1,10 +1,10 @@
 // Runs the command line in this process, and keeps what it prints.
 
+import { VERBS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
 import { main } from "../../../bench/cli/program.ts";
-import { VERBS } from "../../../bench/cli/verbs.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import type { Exit } from "../../../bench/usage.ts";
+import type { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 
 export interface Said {

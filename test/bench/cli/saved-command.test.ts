@@ -4,11 +4,11 @@ import path from "node:path";
 import { Command } from "commander";
 import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
+import { VERBS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
-import { saveCommand } from "../../../bench/cli/save-command.ts";
-import { SavedCommand } from "../../../bench/cli/saved-command.ts";
-import { VERBS } from "../../../bench/cli/verbs.ts";
-import { SAVED } from "../../../bench/settings/file.ts";
+import { saveCommand } from "../../../bench/cli/flags/save-command.ts";
+import { SavedCommand } from "../../../bench/cli/flags/saved-command.ts";
+import { SAVED } from "../../../bench/spec/file.ts";
 import { cli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-save-"));

@@ -1,12 +1,12 @@
 // Figures of placement beside the formula of random tokens, and those of a ring that is wrong.
 
 import { describe, expect, test } from "vitest";
-import { cellsOf } from "../../../bench/claims/cells.ts";
-import { judgeClaims } from "../../../bench/claims/judge.ts";
 import { computePlacement } from "../../../bench/computed/placement.ts";
+import { cellsOf } from "../../../bench/methods/claims/cells.ts";
+import { judgeClaims } from "../../../bench/methods/claims/judge.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import type { RingStrategy } from "../../../cluster/ring/strategy.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const NODES = 100;

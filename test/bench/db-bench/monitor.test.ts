@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 import { ProgramMonitor } from "../../../bench/db-bench/monitor.ts";
 import { readProcessTree } from "../../../bench/measure/process-costs.ts";
-import { costFigures } from "../../../reports/costs.ts";
-import type { Row } from "../../../reports/result.ts";
+import { costFigures } from "../../../reports/analysis/costs.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { systemFiles } from "../doctor/machine.ts";
 import { VirtualTime } from "../virtual-time.ts";
 

@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { dbBenchCacheBytes, findDbBench } from "../../../bench/db-bench/program.ts";
-import { type Result, resultSchema } from "../../../reports/result.ts";
+import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { hasProgram } from "../../skips/skips.ts";
 import { cli } from "../cli/run-cli.ts";

@@ -1,7 +1,7 @@
 // What is measured, and what comes of it all, in virtual time.
 
 import { describe, expect, test } from "vitest";
-import { doctorText } from "../../../bench/cli/doctor-text.ts";
+import { doctorText } from "../../../bench/cli/commands/doctor/text.ts";
 import {
   type Check,
   type CheckName,

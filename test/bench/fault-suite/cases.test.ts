@@ -12,7 +12,7 @@ import type { Durability, EngineModule } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
-import { FAULT_NAMES, type FaultName } from "../../../reports/fault-kinds.ts";
+import { FAULT_NAMES, type FaultName } from "../../../reports/model/fault-kinds.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";

@@ -11,7 +11,7 @@ import {
   likelyPlaces,
 } from "../../../bench/measure/change-points.ts";
 import { Random } from "../../../workloads/random.ts";
-import { normal } from "../gate/noise.ts";
+import { normal } from "../methods/gate/noise.ts";
 
 const OTAVA: ChangePointSettings = {
   ...{ windowLength: 50, maxP: 0.001, minMagnitude: 0 },

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { accountsOf } from "../../../bench/measure/process-costs.ts";
 import { writtenBytes } from "../../../bench/run/settle.ts";
-import { Slicer } from "../../../bench/run/slicer.ts";
+import { Slicer } from "../../../bench/run/worker/slicer.ts";
 import { firstLine } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/public.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { expectedSpace, expectedWrites, expectTree } from "../../../bench/measure/tree-model.ts";
 import { falsePositiveRate } from "../../../engines/lsm/filter.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
 // 2^20 entries of 128 bytes in 512 memtables, levels that grow by 8. All sizes are in memtables.

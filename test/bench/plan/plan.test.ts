@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { parseExperiment } from "../../../bench/plan/experiment-file.ts";
+import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import { planned } from "./plans.ts";
 
 const A = "workload: workloada";

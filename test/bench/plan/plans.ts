@@ -1,8 +1,8 @@
 // Experiments as texts, planned for engines that can do everything, or so much as a test says.
 
 import os from "node:os";
-import { parseExperiment } from "../../../bench/plan/experiment-file.ts";
 import { planRuns } from "../../../bench/plan/plan.ts";
+import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import type { Capabilities } from "../../../engines/engine.ts";
 import { LOGGED_CAPABILITIES } from "../../../engines/storage/record.ts";
 

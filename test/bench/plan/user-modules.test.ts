@@ -3,9 +3,9 @@ import os from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
-import { sha256Of } from "../../../bench/package-info.ts";
 import { codeHashes } from "../../../bench/plan/user-code.ts";
 import { hashCode, readModule } from "../../../bench/plan/user-modules.ts";
+import { sha256Of } from "../../../bench/system/package-info.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-modules-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { choiceOf } from "../../../bench/answers/choice.ts";
+import { choiceOf } from "../../../bench/methods/choose/choice.ts";
 import { choiceContradictions } from "../../../bench/publish/choice-soundness.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
-import type { Choice } from "../../../reports/choice.ts";
+import type { Choice } from "../../../reports/model/choice.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
 /** The pooled variance of method 1 hides how much `wild` varies. */

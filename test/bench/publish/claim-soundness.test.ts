@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { cellsOf } from "../../../bench/claims/cells.ts";
-import { judgeClaims } from "../../../bench/claims/judge.ts";
-import { updateClaims } from "../../../bench/plan/claims.ts";
+import { cellsOf } from "../../../bench/methods/claims/cells.ts";
+import { judgeClaims } from "../../../bench/methods/claims/judge.ts";
+import { updateClaims } from "../../../bench/methods/experiment/claims.ts";
 import { findClaimContradictions } from "../../../bench/publish/claim-soundness.ts";
-import type { JudgedClaim } from "../../../reports/claims.ts";
+import type { JudgedClaim } from "../../../reports/model/claims.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
 /** One seed of two simulated entries, with two sizes of values. */

@@ -4,15 +4,15 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { DataDir } from "../../../bench/data-dir.ts";
 import { SILENT } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
 import { checkCanBeCold, makeCold } from "../../../bench/run/cold.ts";
 import { executeOn } from "../../../bench/run/execute-run.ts";
+import { DataDir } from "../../../bench/system/data-dir.ts";
 import { engineTarget } from "../../../bench/targets/run-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { conditionsKey, conditionsOf } from "../../../reports/groups.ts";
+import { conditionsKey, conditionsOf } from "../../../reports/analysis/groups.ts";
 import { diskFolder, hasGnuDd } from "../../skips/skips.ts";
 import { clusterOf, runOf } from "./runs.ts";
 

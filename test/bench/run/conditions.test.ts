@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { SILENT } from "../../../bench/measure/progress.ts";
 import { combinationsFor, makeRun } from "../../../bench/plan/combinations.ts";
 import { executeOn } from "../../../bench/run/execute-run.ts";
-import { partSchema } from "../../../bench/settings/table.ts";
+import { partSchema } from "../../../bench/spec/table.ts";
 import { namedModel } from "../../../bench/staleness/latency-model.ts";
 import { virtualTarget } from "../../../bench/targets/virtual-target.ts";
 

@@ -4,11 +4,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { DataDir } from "../../../bench/data-dir.ts";
 import { StoreSession } from "../../../bench/measure/session.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
-import { executing } from "../../../bench/run/compare-engines.ts";
+import { executing } from "../../../bench/methods/engines/compare-engines.ts";
 import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
 import {
   type ExecuteStart,
@@ -16,9 +15,10 @@ import {
   type RunObserver,
 } from "../../../bench/run/execute-run.ts";
 import { planSuite, type SuiteSettings } from "../../../bench/run/suite.ts";
+import { DataDir } from "../../../bench/system/data-dir.ts";
 import type { Capabilities } from "../../../engines/engine.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { modelModule } from "../../engines/conformance/model-module.ts";
 

@@ -3,8 +3,8 @@ import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
 import { estimateMs, tryRates } from "../../../bench/run/estimate.ts";
 import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
 import { planSuite, suiteRuns } from "../../../bench/run/suite.ts";
-import { partSchema } from "../../../bench/settings/table.ts";
-import type { Row } from "../../../reports/result.ts";
+import { partSchema } from "../../../bench/spec/table.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { planned } from "../plan/plans.ts";
 
 const { signal } = new AbortController();

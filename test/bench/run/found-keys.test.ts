@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { markFoundKeys } from "../../../bench/run/found-keys.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
 const RECORDS = 1_000_000;

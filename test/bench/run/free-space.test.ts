@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
 import { freeBytesAt } from "../../../bench/doctor/environment.ts";
-import { freeDiskBytes } from "../../../bench/run/room.ts";
+import { freeDiskBytes } from "../../../bench/run/capacity.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -7,7 +7,7 @@ import type { PlannedRun, RunWorkload } from "../../../bench/plan/planned-run.ts
 import { executeStart } from "../../../bench/run/execute-run.ts";
 import { KeptStores } from "../../../bench/run/kept-stores.ts";
 import { nodeFileSystem, systemClock } from "../../../engines/storage/machine.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { hasProc } from "../../skips/skips.ts";
 import { clusterOf, runOf } from "./runs.ts";
 

@@ -5,8 +5,8 @@ import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { findMappingObstacle } from "../../../engines/storage/mapped-tail.ts";
-import { type Result, resultSchema } from "../../../reports/result.ts";
-import { reportWarnings } from "../../../reports/warnings.ts";
+import { type Result, resultSchema } from "../../../reports/model/result.ts";
+import { reportWarnings } from "../../../reports/text/warnings.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");

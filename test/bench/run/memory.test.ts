@@ -4,13 +4,13 @@ import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { SILENT } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import { canLimitMemory } from "../../../bench/memory-group.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { onlyRow } from "../../../bench/run/execute-run.ts";
-import { executeApart } from "../../../bench/run/start-process.ts";
-import { Turns } from "../../../bench/run/turns.ts";
+import { Turns } from "../../../bench/run/worker/time-slices.ts";
+import { executeApart } from "../../../bench/run/worker/trial-process.ts";
+import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { conditionsOf } from "../../../reports/groups.ts";
+import { conditionsOf } from "../../../reports/analysis/groups.ts";
 import { Random } from "../../../workloads/random.ts";
 import { clusterOf, executeRun, runOf } from "./runs.ts";
 

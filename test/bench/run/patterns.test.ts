@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { resultSchema } from "../../../reports/result.ts";
+import { resultSchema } from "../../../reports/model/result.ts";
 import { PATTERNS } from "../../../workloads/catalogue.ts";
 import { cli } from "../cli/run-cli.ts";
 

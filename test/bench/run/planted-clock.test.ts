@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { type Result, resultSchema } from "../../../reports/result.ts";
+import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
 import { cli } from "../cli/run-cli.ts";
 

@@ -1,13 +1,13 @@
 import path from "node:path";
 import { expect, test } from "vitest";
-import { Journal } from "../../../bench/plan/journal.ts";
 import type { ExperimentPlan } from "../../../bench/plan/plan.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
+import { Journal } from "../../../bench/run/journal.ts";
 import { runExperiment } from "../../../bench/run/run-plan.ts";
 import { turn } from "../../../engines/storage/machine.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { planned } from "../plan/plans.ts";
 

@@ -14,7 +14,7 @@ import { namedModel } from "../../../bench/staleness/latency-model.ts";
 import { virtualTarget } from "../../../bench/targets/virtual-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { clusterOf, executeRun, runOf } from "./runs.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";

@@ -7,13 +7,13 @@ import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { SILENT } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
+import { compareEngines } from "../../../bench/methods/engines/compare-engines.ts";
 import { combinationsFor, makeRun } from "../../../bench/plan/combinations.ts";
-import { compareEngines } from "../../../bench/run/compare-engines.ts";
 import type { ExecuteStart } from "../../../bench/run/execute-run.ts";
 import { planSuite, suiteRuns } from "../../../bench/run/suite.ts";
 import { SUITES } from "../../../bench/run/suites.ts";
-import { partSchema } from "../../../bench/settings/table.ts";
-import { type Row, resultSchema } from "../../../reports/result.ts";
+import { partSchema } from "../../../bench/spec/table.ts";
+import { type Row, resultSchema } from "../../../reports/model/result.ts";
 import { cli } from "../cli/run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-lists-"));

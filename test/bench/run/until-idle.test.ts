@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { SideBySide } from "../../../bench/answers/starts.ts";
+import { SideBySide } from "../../../bench/methods/choose/trials.ts";
 import { settle } from "../../../bench/run/settle.ts";
 import { debtBytesOf, untilIdle } from "../../../bench/run/until-idle.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";

@@ -2,10 +2,14 @@ import { describe, expect, test } from "vitest";
 import { Recorder } from "../../../bench/measure/recorder.ts";
 import type { StoreClient } from "../../../bench/measure/store-client.ts";
 import { newOperation, Outcome, PENDING, type Target } from "../../../bench/measure/target.ts";
-import { STORE_ERRORS, StoreError, type StoreErrorCode } from "../../../bench/store-error.ts";
 import { ClientTarget } from "../../../bench/stores/client-target.ts";
 import { servedModule } from "../../../bench/stores/served/measured-store.ts";
 import type { ServedStore } from "../../../bench/stores/served/served-store.ts";
+import {
+  STORE_ERRORS,
+  StoreError,
+  type StoreErrorCode,
+} from "../../../bench/system/store-error.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { type Operation, OperationKind } from "../../../workloads/workload.ts";

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { parseResult, type Row } from "../../../reports/result.ts";
+import { parseResult, type Row } from "../../../reports/model/result.ts";
 import { hasProgram, postgresFolder } from "../../skips/skips.ts";
 import { freePort } from "../../support/free-port.ts";
 import { endServers, startServer } from "../../support/server-process.ts";

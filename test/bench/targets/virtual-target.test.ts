@@ -6,7 +6,7 @@ import { executeOn } from "../../../bench/run/execute-run.ts";
 import { namedModel } from "../../../bench/staleness/latency-model.ts";
 import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
 import { virtualTarget } from "../../../bench/targets/virtual-target.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { clusterOf, runOf } from "../run/runs.ts";
 
 const NOBODY = {

@@ -1,7 +1,7 @@
 // What surrounds runs: an end asked for in the middle of one, and plans with something taken out.
 
 import { expect, test } from "vitest";
-import { simDocument, simText } from "../../../bench/cli/sim-document.ts";
+import { simDocument, simText } from "../../../bench/cli/commands/sim/document.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { ClusterPlan } from "../../../cluster/simulation/cluster/plan.ts";

@@ -7,7 +7,7 @@ import { DatabaseSync } from "node:sqlite";
 import { afterEach, expect, test, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
-import type { Result } from "../../../reports/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { bytes, contents, inTempDir, text } from "../support/stores.ts";
 
 const MAIN = path.join(import.meta.dirname, "../../../bench/cli/main.ts");

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseMetricValue } from "../../../bench/claims/values.ts";
+import { parseMetricValue } from "../../../bench/methods/claims/values.ts";
 import {
   FALSE_READS,
   findMetric,
@@ -13,7 +13,7 @@ import {
   TABLE_WRITE_AMPLIFICATION,
 } from "../../../reports/analysis/metrics.ts";
 import { findProblem, findRowProblems } from "../../../reports/analysis/validity.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../fixture.ts";
 
 function withOperation(operation: string, returns: Record<string, number>): Row {

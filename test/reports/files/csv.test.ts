@@ -6,7 +6,7 @@ import {
   rowsCsv,
   samplesCsv,
 } from "../../../reports/files/csv.ts";
-import type { Row } from "../../../reports/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 import { parseCsv } from "./parse-csv.ts";

@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import { parseResult, writeReport as writeBy } from "../../../reports/index.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
 import type { ReportOptions } from "../../../reports/page/report-page.ts";
-import type { Result, Row } from "../../../reports/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 let dir: string;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { ReportError } from "../../../reports/document.ts";
 import { ycsbJsonArray, ycsbText } from "../../../reports/files/ycsb-text.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
-import type { OperationResult, Row } from "../../../reports/result.ts";
+import { ReportError } from "../../../reports/model/document.ts";
+import type { OperationResult, Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../fixture.ts";
 
 function histogram(values: readonly number[]): string {

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import type { Result } from "../../../reports/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeQuorumResult, makeQuorumRow, makeStartResult } from "../quorum-fixture.ts";
 import { findChromium } from "./browser.ts";

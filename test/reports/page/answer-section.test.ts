@@ -1,9 +1,9 @@
 // The top of the page: the answer and one table, with choices or without.
 
 import { expect, test } from "vitest";
-import type { Choice } from "../../../reports/choice.ts";
+import type { Choice } from "../../../reports/model/choice.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import type { Result } from "../../../reports/result.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";
 

@@ -1,8 +1,8 @@
 // The events of engines in a real browser: marks under the lines, by shape, lane and colour.
 
 import { describe, expect, test } from "vitest";
-import { EVENT_COLOURS, UNKNOWN_EVENT } from "../../../reports/palette.ts";
-import type { Result } from "../../../reports/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
+import { EVENT_COLOURS, UNKNOWN_EVENT } from "../../../reports/page/palette.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { findChromium, readCanvases } from "./browser.ts";
 import { colours, expectDrawn, reportPages } from "./browser-page.ts";

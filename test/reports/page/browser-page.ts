@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect } from "vitest";
+import type { Result } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import type { Result } from "../../../reports/result.ts";
 import { type CanvasPixels, type OpenBrowser, openChromium } from "./browser.ts";
 
 /** What `reportPages` gives to the tests of a `describe`. */

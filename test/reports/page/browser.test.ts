@@ -2,8 +2,8 @@
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
-import { PALETTE } from "../../../reports/palette.ts";
-import type { Loop } from "../../../reports/result.ts";
+import type { Loop } from "../../../reports/model/result.ts";
+import { PALETTE } from "../../../reports/page/palette.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";

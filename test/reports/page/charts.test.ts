@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../../reports/groups.ts";
+import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
+import type { Loop, Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { barChart, percentileChart } from "../../../reports/page/charts.ts";
-import type { Loop, Row } from "../../../reports/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 const OPEN: Loop = {

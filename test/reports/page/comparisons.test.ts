@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { describeVerdict, formatInterval } from "../../../reports/analysis/comparison-text.ts";
-import { comparisonSets, subjectsOf } from "../../../reports/groups.ts";
+import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { setVerdict } from "../../../reports/analysis/verdict.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { compareChart } from "../../../reports/page/comparisons.ts";
-import type { Row } from "../../../reports/result.ts";
-import { setVerdict } from "../../../reports/verdict.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { findChromium } from "./browser.ts";
 import { reportPages } from "./browser-page.ts";

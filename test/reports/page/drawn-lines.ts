@@ -1,8 +1,8 @@
 // What tests of line charts read: the set of some rows, and the lines of a view.
 
-import { comparisonSets, subjectsOf } from "../../../reports/groups.ts";
+import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
-import type { Row } from "../../../reports/result.ts";
 import { makeResult } from "../fixture.ts";
 
 export function setOf(rows: readonly Row[]) {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Choice } from "../../../reports/choice.ts";
+import type { Choice } from "../../../reports/model/choice.ts";
 import { memorySections } from "../../../reports/page/memory-section.ts";
 
 const CHOICE: Choice = {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import type { Row } from "../../../reports/model/result.ts";
 import { methodSection } from "../../../reports/page/method-section.ts";
-import type { Row } from "../../../reports/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 /** The table of settings and the sentence under it, as text. */

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
+import type { Result, Row } from "../../../reports/model/result.ts";
 import { html, raw, scriptJson } from "../../../reports/page/markup.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import type { Result, Row } from "../../../reports/result.ts";
 import { allFailed, ENVIRONMENT, makeComparison, makeResult, makeRow } from "../fixture.ts";
 
 const HOSTILE = "</script><script>alert(1)</script><img src=x onerror=alert(2)>\"'&\u2028";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { subjectsOf } from "../../../reports/groups.ts";
+import { subjectsOf } from "../../../reports/analysis/groups.ts";
+import type { Loop, Row } from "../../../reports/model/result.ts";
 import { sweepSection } from "../../../reports/page/sweep-section.ts";
-import type { Loop, Row } from "../../../reports/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 function sectionOf(rows: readonly Row[]) {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../../reports/groups.ts";
+import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import type { Interval, Row } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { type Detail, detailFor, detailNote, thinSet } from "../../../reports/page/thinning.ts";
-import type { Interval, Row } from "../../../reports/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeHundredRuns } from "../quorum-fixture.ts";
 

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../../reports/groups.ts";
+import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
+import type { Interval, Loop, Row } from "../../../reports/model/result.ts";
 import {
   answeredChart,
   failedRuns,
@@ -9,7 +10,6 @@ import {
   latencyChart,
   throughputChart,
 } from "../../../reports/page/time-charts.ts";
-import type { Interval, Loop, Row } from "../../../reports/result.ts";
 import { allFailed, makeResult, makeRow } from "../fixture.ts";
 import { pairs, setOf, shown } from "./drawn-lines.ts";
 

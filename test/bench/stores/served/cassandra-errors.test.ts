@@ -1,7 +1,7 @@
 import driver from "cassandra-driver";
 import { expect, test } from "vitest";
-import { StoreError } from "../../../../bench/store-error.ts";
 import { cassandraError } from "../../../../bench/stores/served/cassandra-errors.ts";
+import { StoreError } from "../../../../bench/system/store-error.ts";
 
 const { errors, types } = driver;
 const { responseErrorCodes } = types;

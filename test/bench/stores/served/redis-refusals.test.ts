@@ -1,8 +1,8 @@
 // Goal: what Redis refuses is told with a code and a cure, whoever speaks its protocol.
 
 import { expect, test } from "vitest";
-import { StoreError } from "../../../../bench/store-error.ts";
 import { storeError } from "../../../../bench/stores/served/redis-server.ts";
+import { StoreError } from "../../../../bench/system/store-error.ts";
 
 test.each([
   ["READONLY You can't write against a read only replica.", "STORE_READ_ONLY"],

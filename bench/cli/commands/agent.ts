@@ -1,0 +1,64 @@
+// `ringbench agent`: sends load to clusters for runners on other machines.
+
+import { Command } from "commander";
+import { endWithInput } from "../../system/folders.ts";
+import { Exit, UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+import { credentialsOf, identityOf } from "../flags/cluster-connection.ts";
+import { Interrupt } from "../terminal/interrupt.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench agent --listen 127.0.0.1:7400
+  $ ringbench agent --listen 10.0.0.5:7400 --tls ca.pem,a1.pem,a1-key.pem \\
+      --cluster-tls ca.pem,alice.pem,alice-key.pem
+
+Then, on the machine that measures:
+  $ ringbench run mine.yaml --agents 10.0.0.5:7400,10.0.0.6:7400 --tls ca.pem,bob.pem,bob-key.pem
+
+\`certs node\` creates the files for --tls of the agent, \`certs client\` the others.`;
+
+interface AgentFlags {
+  readonly listen?: string;
+  readonly tls?: string;
+  readonly clusterTls?: string;
+  readonly json?: true;
+  readonly untilEof?: true;
+}
+
+export function agentVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("agent")
+    .option("--listen <host:port>", "address for runners; port 0 uses a free one")
+    .option("--tls <ca,cert,key>", "PEM files of the agent; required for other machines")
+    .option("--cluster-tls <ca,cert,key>", "PEM files for clusters; a token: RINGBENCH_TOKEN")
+    .option("--json", "print the address as one JSON line")
+    .option("--until-eof", "exit when standard input is closed")
+    .addHelpText("after", EXAMPLE)
+    .action(async (flags: AgentFlags) => done(await serve(context, flags)));
+}
+
+async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
+  const { listen = "", tls, clusterTls, json, untilEof } = flags;
+  if (!/^[^\s/@]+:\d{1,5}$/.test(listen)) {
+    const what = listen === "" ? "--listen is missing" : `--listen ${listen} is not an address`;
+    throw new UsageError(`${what}: give HOST:PORT, as 127.0.0.1:7400`);
+  }
+  if (untilEof === true) endWithInput();
+  const { Agent } = await import("../../agents/agent.ts");
+  const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
+  const agent = await Agent.start({
+    ...{ listen, credentials: credentialsOf(clusterTls === undefined ? {} : { tls: clusterTls }) },
+    ...{ hasClusterTls: clusterTls !== undefined },
+    ...(tls === undefined ? {} : { identity: identityOf(tls) }),
+  });
+  const { address } = agent;
+  context.out(
+    json ? `${JSON.stringify({ address, pid: process.pid })}\n` : `listens at ${address}\n`,
+  );
+  await new Promise<void>((resolve) => {
+    interrupt.signal.addEventListener("abort", () => resolve(), { once: true });
+  });
+  agent.close();
+  interrupt.close();
+  return Exit.ok;
+}

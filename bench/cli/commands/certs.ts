@@ -1,0 +1,107 @@
+// `ringbench certs`: creates certificates for nodes and clients of a cluster on several machines.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Command } from "commander";
+import { endOf, newAuthority, signCredential } from "../../../cluster/server/certificates.ts";
+import { NODE_ROLE, ROLES } from "../../../cluster/transport/grpc/access.ts";
+import { wallClockMs } from "../../../engines/storage/machine.ts";
+import { saveFile } from "../../../engines/storage/save-file.ts";
+import { parseCount } from "../../spec/numbers.ts";
+import { readInput } from "../../system/input-file.ts";
+import { oneOf, parseList, UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench certs node n1 --hosts 10.0.0.1,n1.example --dir certs
+  $ ringbench certs client alice --role write --dir certs
+
+The first command also creates certs/ca.pem, the authority that signs all certificates. Copy it to
+all nodes and clients, and keep ca-key.pem secret. In a node's settings:
+  tls: { ca: certs/ca.pem, cert: certs/n1.pem, key: certs/n1-key.pem }
+
+This authority cannot revoke certificates. In production use your own: nodes have
+OU=node, their name as CN and the DNS name node.ringbench, clients OU=read, write or admin.`;
+
+const DAYS_MAX = 3650;
+const DAY_MS = 86_400_000;
+/** The rights of a private key: only its owner may read it. */
+const SECRET = 0o600;
+
+interface CertsFlags {
+  readonly dir: string;
+  readonly days: string;
+  readonly authorityDays: string;
+  readonly hosts?: string;
+  readonly role?: string;
+}
+
+export function certsVerb(context: CliContext): Command {
+  const verb = new Command("certs").helpCommand(false).addHelpText("after", EXAMPLE);
+  const node = new Command("node")
+    .description("a certificate for a node")
+    .argument("<id>", "its name")
+    .requiredOption("--hosts <name,...>", "its host names and IP addresses")
+    .action((id: string, flags: CertsFlags) => {
+      return make(context, id, NODE_ROLE, parseList("--hosts", flags.hosts!), flags);
+    });
+  const client = new Command("client")
+    .description("a certificate for a client")
+    .argument("<name>", "name of the client")
+    .option("--role <role>", ROLES.join(", "), "write")
+    .action((name: string, flags: CertsFlags) => {
+      return make(context, name, oneOf("role", flags.role!, ROLES), [], flags);
+    });
+  for (const command of [node, client]) {
+    verb.addCommand(
+      command
+        .option("--dir <dir>", "folder of the certificates and the authority", "certs")
+        .option("--days <n>", "validity, at most that of the authority", "365")
+        .option("--authority-days <n>", "validity of the authority, if it is created now", "3650"),
+    );
+  }
+  return verb;
+}
+
+async function make(
+  context: CliContext,
+  name: string,
+  role: string,
+  hosts: readonly string[],
+  flags: CertsFlags,
+): Promise<void> {
+  const { dir } = flags;
+  const days = parseCount("--days", flags.days, { min: 1, max: DAYS_MAX });
+  const authorityDays = parseCount("--authority-days", flags.authorityDays, {
+    min: 1,
+    max: DAYS_MAX,
+  });
+  const nowMs = wallClockMs();
+  const file = (end: string): string => path.join(dir, end);
+  const [cert, key] = [file(`${name}.pem`), file(`${name}-key.pem`)];
+  if (fs.existsSync(cert)) throw new UsageError(`${cert} is there already: remove it first`);
+  fs.mkdirSync(dir, { recursive: true });
+  if (!fs.existsSync(file("ca.pem"))) {
+    const authority = await newAuthority("ringbench", nowMs, authorityDays);
+    saveFile(file("ca-key.pem"), authority.key, SECRET);
+    saveFile(file("ca.pem"), authority.cert);
+  }
+  const authority = { cert: readInput(file("ca.pem")), key: readInput(file("ca-key.pem")) };
+  const endMs = endOf(authority.cert);
+  const renewal = "make a new authority in another --dir, and all certificates anew";
+  if (endMs <= nowMs) {
+    throw new UsageError(`${file("ca.pem")} has ended on ${dayOf(endMs)}: ${renewal}`);
+  }
+  const made = await signCredential(authority, { name, role, hosts }, nowMs, days);
+  saveFile(key, made.key, SECRET);
+  saveFile(cert, made.cert);
+  context.out(`${cert}\n${key}\n`);
+  if (endMs > nowMs + (days - 1) * DAY_MS) return;
+  const what = `${cert} ends on ${dayOf(endMs)}, before its ${days} days are over`;
+  context.warn(`${what}, as its authority does; for longer, ${renewal}`);
+}
+
+function dayOf(ms: number): string {
+  return new Date(ms).toISOString().slice(0, 10);
+}

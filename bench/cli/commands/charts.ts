@@ -1,0 +1,101 @@
+// `ringbench charts RESULT`: the charts of its report as files for a paper.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Command } from "commander";
+import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
+import {
+  findMetric,
+  METRICS,
+  type Metric,
+  SETTLED_OPS_PER_SEC,
+} from "../../../reports/analysis/metrics.ts";
+import { chartPoints } from "../../../reports/files/chart-points.ts";
+import { parseResult, type Result } from "../../../reports/model/result.ts";
+import type { ChartSpec } from "../../../reports/page/chart-spec.ts";
+import { metricCharts, reportCharts } from "../../../reports/page/report-page.ts";
+import { quoted } from "../../../workloads/nearest.ts";
+import { parseNumber } from "../../spec/numbers.ts";
+import { checkFolder, resultFile } from "../../system/folders.ts";
+import { readInput } from "../../system/input-file.ts";
+import { UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench charts results/values --out paper/
+  $ ringbench charts results/values --out paper/ --figure "Write amplification" --width 178mm
+
+Each chart is an SVG, a PDF, and a CSV: line, setting, median, lowest, highest, problem.
+A column of a paper has about 85 mm, a whole page 178 mm.`;
+
+interface ChartsFlags {
+  readonly out: string;
+  readonly width: string;
+  readonly figure?: string;
+  readonly json?: true;
+}
+
+export function chartsVerb(context: CliContext): Command {
+  return new Command("charts")
+    .argument("<result>", "the folder of a result, or its JSON file")
+    .requiredOption("--out <dir>", "folder for the files")
+    .option("--width <mm>", "width of each chart", "85mm")
+    .option("--figure <name>", 'only this metric, by name or title: p99, "Write amplification"')
+    .option("--json", "one JSON document on standard output: the paths of the files")
+    .addHelpText("after", EXAMPLE)
+    .action((given: string, flags: ChartsFlags) => writeCharts(context, given, flags));
+}
+
+async function writeCharts(context: CliContext, given: string, flags: ChartsFlags): Promise<void> {
+  const widthMm = parseNumber("--width", flags.width.replace(/\s*mm$/, ""), { min: 40, max: 1000 });
+  checkFolder("--out", flags.out);
+  const file = resultFile(given);
+  const result = parseResult(readInput(file), file);
+  const all = reportCharts([result]);
+  // A comparison of two is made by its reader.
+  const drawable = all.filter(({ kind }) => kind !== "compare");
+  if (drawable.length === 0) {
+    throw new UsageError(`${file} has no charts: nothing in it was measured`);
+  }
+  const specs =
+    flags.figure === undefined ? drawable : selectCharts(flags.figure, drawable, result);
+  const { drawCharts } = await import("../../../reports/files/draw-charts.ts");
+  const options = specs.map((spec) => {
+    return "choices" in spec ? spec.choices.map(({ initial }) => initial) : [];
+  });
+  const drawn = await drawCharts(specs, options, widthMm);
+  fs.mkdirSync(flags.out, { recursive: true });
+  const paths = drawn.flatMap(({ svg, pdf }, i) => {
+    const contents = { svg, pdf, csv: chartPoints(specs[i]!, options[i]!) };
+    return Object.entries(contents).flatMap(([ending, content]) => {
+      if (content === undefined) return [];
+      const target = path.join(flags.out, `${specs[i]!.id}.${ending}`);
+      saveDerivedFile(target, content);
+      return [target];
+    });
+  });
+  context.out(flags.json ? `${JSON.stringify({ files: paths })}\n` : `${paths.join("\n")}\n`);
+}
+
+/** Returns the charts of a metric, with its given name in their ids. Throws UsageError for none. */
+function selectCharts(name: string, specs: readonly ChartSpec[], result: Result): ChartSpec[] {
+  const sweeps = specs.flatMap((spec) => (spec.kind === "sweep" ? [spec] : []));
+  const titled = sweeps.flatMap((spec) => {
+    const initial = spec.choices[0]!.options.indexOf(name);
+    return initial < 0 ? [] : [{ ...spec, choices: [{ ...spec.choices[0]!, initial }] }];
+  });
+  const metric = findChartMetric(name);
+  const found = titled.length > 0 || metric === undefined ? titled : metricCharts(result, metric);
+  const suffix = name.toLowerCase().replace(/[^a-z\d]+/g, "-");
+  if (found.length > 0) return found.map((spec) => ({ ...spec, id: `${spec.id}-${suffix}` }));
+  const known = METRICS.filter((each) => metricCharts(result, each).length > 0);
+  const all = known.map((each) => `${each.name} (${quoted(each.title)})`).join(", ");
+  throw new UsageError(`no chart shows the metric ${quoted(name)}: give one of ${all}`);
+}
+
+function findChartMetric(name: string): Metric | undefined {
+  // Earlier releases had this title.
+  if (name === "Operations per second, compacted") return SETTLED_OPS_PER_SEC;
+  return METRICS.find(({ title }) => title === name) ?? findMetric(name);
+}

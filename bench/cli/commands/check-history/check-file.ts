@@ -1,0 +1,126 @@
+// Reads, parses and judges one file of `check-history`.
+
+import { z } from "zod";
+import { HistoryError } from "../../../../cluster/checking/history.ts";
+import { judgeLinearizability } from "../../../../cluster/checking/linearizability.ts";
+import type { ModelName } from "../../../../cluster/checking/models.ts";
+import type { RecordedEvent, Scalar } from "../../../../cluster/checking/operation.ts";
+import {
+  HISTORY_FORMATS,
+  type HistoryFormat,
+  parseHistory,
+} from "../../../../cluster/checking/parse-history.ts";
+import { systemClock } from "../../../../engines/storage/machine.ts";
+import { readInput } from "../../../system/input-file.ts";
+import { UsageError } from "../../../system/usage.ts";
+
+/** The fields of the document for one history. */
+export const judgedShape = {
+  linearizable: z.union([z.boolean(), z.literal("unknown")]),
+  /** Number of invocations, including failed ones. */
+  operations: z.int(),
+  milliseconds: z.number(),
+  /** Number of configurations that the search visited. */
+  states: z.int(),
+  /** Evidence of violations; `events` are line numbers of the file. */
+  violations: z.array(z.object({ key: z.string(), message: z.string(), events: z.array(z.int()) })),
+  /** Keys for which --max-states ended the search. */
+  undecided: z.array(z.string()),
+  /** Number of failed compare-and-sets with an unknown error, which are treated as not executed. */
+  unknownErrors: z.int(),
+};
+
+type Judged = z.input<z.ZodObject<typeof judgedShape>>;
+
+export interface JudgeOptions {
+  readonly model: ModelName;
+  readonly format: HistoryFormat;
+  readonly statesMax: number;
+  readonly independent: boolean;
+  readonly initial: Scalar | undefined;
+}
+
+export interface JudgeTask {
+  readonly file: string;
+  readonly options: JudgeOptions;
+}
+
+export type FileResult = Judged & { readonly file: string };
+
+/** Throws UsageError for a file without a valid history of the model. */
+export function judgeFile(file: string, options: JudgeOptions): FileResult {
+  const text = readInput(file);
+  const startNs = systemClock.now();
+  const result = verdictOf(file, text, options);
+  const { linearizable, operations, states, violations, undecided, unknownErrors } = result;
+  return {
+    file,
+    linearizable,
+    operations,
+    milliseconds: Math.round((systemClock.now() - startNs) / 1e3) / 1e3,
+    states,
+    violations: violations.map((one) => ({ ...one, events: [...one.events] })),
+    undecided: [...undecided],
+    unknownErrors,
+  };
+}
+
+function verdictOf(file: string, text: string, options: JudgeOptions) {
+  try {
+    const history = parseHistory(text, options.format, options);
+    const unknownErrors = history.events.filter(({ f, failure }) => {
+      return f === "cas" && failure === "unknown";
+    }).length;
+    const verdict = judgeLinearizability(history, options);
+    for (const { key } of verdict.violations) {
+      const ofKey = history.events.filter((event) => event.key === key);
+      refuseMixedTypes(file, ofKey, options.initial);
+    }
+    return { ...verdict, unknownErrors };
+  } catch (error) {
+    if (!(error instanceof HistoryError)) throw error;
+    const isText = error.code === "HISTORY_SYNTAX" || error.code === "HISTORY_EMPTY";
+    const hint = isText ? formatHint(text, options.format) : "";
+    throw new UsageError(`${error.code}: ${file}, ${error.message}${hint}`);
+  }
+}
+
+/**
+ * Throws UsageError when a value appears both as a number and as a text. The two are never equal,
+ * so the violation would only be about quotation marks.
+ */
+function refuseMixedTypes(
+  file: string,
+  events: readonly RecordedEvent[],
+  initial: Scalar | undefined,
+): void {
+  const places = new Map<Scalar, string>();
+  if (initial !== undefined) places.set(initial, "--initial");
+  for (const { value, line } of events) {
+    for (const one of Array.isArray(value) ? value : [value]) {
+      if (!places.has(one)) places.set(one, `line ${line}`);
+    }
+  }
+  for (const [value, place] of places) {
+    const textPlace = typeof value === "number" ? places.get(String(value)) : undefined;
+    if (textPlace === undefined) continue;
+    throw new UsageError(
+      `${file}: the number ${value} of ${place} is never equal to the text "${value}" of ` +
+        `${textPlace}: write both as numbers, or both in quotes`,
+    );
+  }
+}
+
+/** Patterns that match the beginning of each format. */
+const LOOKS: Readonly<Record<HistoryFormat, RegExp>> = {
+  "jepsen-log": /^(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL|\d{4}-\d\d-\d\d|\d+\s+:\w+)\s/,
+  edn: /^[[(\s]*(?:#[\w.]+\s*)?\{\s*:/,
+  jsonl: /^[\s[]*\{\s*"/,
+};
+
+/** Suggests another format for a text that failed to parse; empty if none matches. */
+function formatHint(text: string, format: HistoryFormat): string {
+  const start = text.slice(0, 1000);
+  const other = HISTORY_FORMATS.find((name) => LOOKS[name].test(start));
+  return other === undefined || other === format ? "" : `; is it --format ${other}?`;
+}

@@ -1,0 +1,285 @@
+// `ringbench check-history FILE...`: checks whether recorded histories are linearizable.
+
+import path from "node:path";
+import { Command } from "commander";
+import { z } from "zod";
+import { readEdn } from "../../../../cluster/checking/edn.ts";
+import { scalarOf } from "../../../../cluster/checking/edn-history.ts";
+import { HistoryError } from "../../../../cluster/checking/history.ts";
+import { STATES_MAX } from "../../../../cluster/checking/linearizability.ts";
+import { HISTORY_MODELS, initialOf, type ModelName } from "../../../../cluster/checking/models.ts";
+import type { Scalar } from "../../../../cluster/checking/operation.ts";
+import { HISTORY_FORMATS, type HistoryFormat } from "../../../../cluster/checking/parse-history.ts";
+import { formatCount } from "../../../../reports/text/format.ts";
+import { failureOf, type VerbFailure } from "../../../run/failure.ts";
+import { WorkThread } from "../../../run/worker/work-thread.ts";
+import { parseCount } from "../../../spec/numbers.ts";
+import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { type FileResult, type JudgeOptions, type JudgeTask, judgedShape } from "./check-file.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench check-history etcd.log --model cas-register --format jepsen-log
+  $ ringbench check-history runs/*.jsonl --model register --json
+  $ ringbench check-history kv.edn --model kv-append --max-states 1M
+  $ ringbench check-history history.edn --model cas-register --independent
+  $ ringbench check-history history.txt --model register --format jepsen-log --initial 0
+
+Models: register (read, write), cas-register (and cas), kv-append (get, put, append),
+mutex (acquire, release; free at the start), set (add, and read of all elements). Each key is
+checked separately.
+--initial: value of each key at the start, written as in the file: 0 is a number, '"0"' a text.
+Formats: jepsen-log (the log or the console of Jepsen and Maelstrom, or history.txt),
+edn (history.edn), jsonl (one JSON object per line, or an array of them).
+An operation with :fail was not applied. In jepsen-log a failed cas found an unexpected value,
+unless its error says that it was refused or not answered; unknown errors count as refused.
+--independent: values are [key value], a cas [key [expected written]], as jepsen.independent
+prints them in the first two formats.
+
+Exit code 1 if a history is not linearizable, 2 if --max-states was too low for an answer, 64 if a
+file is not a valid history; the other files are still checked.`;
+
+interface CheckFlags {
+  readonly model?: string;
+  readonly format?: string;
+  readonly maxStates: string;
+  readonly independent?: true;
+  readonly initial?: string;
+  readonly json?: true;
+  readonly schema?: true;
+}
+
+/** The document of `--json`, a public format: only additions are allowed. */
+const checkHistorySchema = z.union([
+  z.object({ schemaVersion: z.literal(1), ...judgedShape }),
+  z.object({
+    schemaVersion: z.literal(1),
+    results: z.array(z.object({ file: z.string(), ...judgedShape })),
+    /** Files without a valid history, with the reason; absent when there are none. */
+    refused: z.array(z.object({ file: z.string(), message: z.string() })).optional(),
+    /** Set when files are missing because of an interrupt. */
+    partial: z.literal(true).optional(),
+  }),
+]);
+
+export function checkHistoryVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("check-history")
+    .argument("[file...]", "the histories")
+    .option("--model <name>", HISTORY_MODELS.join(", "))
+    .option("--format <name>", `${HISTORY_FORMATS.join(", ")} (default: by .edn, .json or .jsonl)`)
+    .option("--independent", "values are [key value], and each key is a separate object")
+    .option("--initial <value>", "initial value of every object, written as in the file")
+    .option("--max-states <n>", "maximum number of configurations per key", String(STATES_MAX))
+    .option("--json", "one JSON document on standard output")
+    .option("--schema", "print the JSON Schema of that document, and nothing else")
+    .addHelpText("after", EXAMPLE)
+    .action(async (files: readonly string[], flags: CheckFlags) => {
+      if (flags.schema) {
+        const schema = z.toJSONSchema(checkHistorySchema, { io: "input" });
+        const title = "What ringbench check-history found";
+        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
+        return;
+      }
+      if (files.length === 0) throw new UsageError("check-history needs <file>, a history");
+      done(await checkHistories(context, files, flags));
+    });
+}
+
+async function checkHistories(
+  context: CliContext,
+  files: readonly string[],
+  flags: CheckFlags,
+): Promise<Exit> {
+  const model = named("--model", flags.model, HISTORY_MODELS);
+  const format = named("--format", flags.format ?? formatOf(files), HISTORY_FORMATS);
+  const statesMax = parseCount("--max-states", flags.maxStates, { min: 1 });
+  const independent = flags.independent === true;
+  if (independent && format === "jsonl") {
+    throw new UsageError('--independent is for jepsen-log and edn: in jsonl events have a "key"');
+  }
+  const initial =
+    flags.initial === undefined ? undefined : parseInitial(flags.initial, format, model);
+  const options = { model, format, statesMax, independent, initial };
+  const judged = await judgeFiles(context, files, options, (result) => {
+    if (flags.json !== true) context.out(textOf(result));
+  });
+  if (flags.json === true && judged.refused.length < files.length) {
+    context.out(documentOf(files, judged));
+  }
+  for (const { message } of judged.refused) context.warn(message);
+  if (judged.failure !== undefined) {
+    context.warn(judged.failure.line);
+    return judged.failure.exit;
+  }
+  return summary(context, files.length, judged, statesMax);
+}
+
+interface Judgements {
+  readonly results: FileResult[];
+  /** Files without a valid history, with the reason. */
+  readonly refused: { readonly file: string; readonly message: string }[];
+  /** Whether files are missing because of an interrupt or a failure. */
+  readonly isPartial: boolean;
+  readonly failure: VerbFailure | undefined;
+}
+
+/** Judges files until all are done or Ctrl-C is pressed; `onResult` receives each verdict. */
+async function judgeFiles(
+  context: CliContext,
+  files: readonly string[],
+  options: JudgeOptions,
+  onResult: (result: FileResult) => void,
+): Promise<Judgements> {
+  const results: FileResult[] = [];
+  const refused: { file: string; message: string }[] = [];
+  let failure: VerbFailure | undefined;
+  const thread = WorkThread.take<JudgeTask, never, FileResult>(
+    new URL("./thread.ts", import.meta.url),
+    "a history did not fit in memory; shorten it, or lower --max-states",
+  );
+  const interrupt = new Interrupt(context);
+  // A search cannot be interrupted, so its thread is terminated.
+  interrupt.signal.addEventListener("abort", () => void thread.close());
+  for (const file of files) {
+    try {
+      const result = await thread.run({ file, options });
+      results.push(result);
+      onResult(result);
+    } catch (error) {
+      if (interrupt.signal.aborted) break;
+      const { exit, line } = failureOf(error);
+      if (exit === Exit.usage) refused.push({ file, message: line });
+      else {
+        failure = { exit, line };
+        break;
+      }
+    }
+  }
+  if (failure === undefined && !interrupt.signal.aborted) thread.release();
+  else await thread.close();
+  interrupt.close();
+  return { results, refused, isPartial: results.length + refused.length < files.length, failure };
+}
+
+function summary(
+  context: CliContext,
+  files: number,
+  { results, refused, isPartial }: Judgements,
+  statesMax: number,
+): Exit {
+  const bad = results.filter(({ linearizable }) => linearizable === false).length;
+  const unknown = results.filter(({ linearizable }) => linearizable === "unknown").length;
+  const among = results.length === 1 ? "the history" : `of ${results.length} histories`;
+  if (bad > 0) context.warn(`${among}${countOf(results, bad)} not linearizable`);
+  if (unknown > 0) {
+    context.warn(
+      `${among}${countOf(results, unknown)} undecided: try more than ${statesMax} states`,
+    );
+  }
+  if (isPartial) {
+    const left = files - results.length - refused.length;
+    context.warn(`interrupted: the result is partial, ${left} of ${files} files are not judged`);
+    return Exit.interrupted;
+  }
+  if (refused.length > 0) return Exit.usage;
+  if (bad > 0) return Exit.bad;
+  return unknown > 0 ? Exit.cannotTell : Exit.ok;
+}
+
+function countOf(results: readonly unknown[], count: number): string {
+  return results.length === 1 ? " is" : `, ${count} ${count === 1 ? "is" : "are"}`;
+}
+
+/** The format by the ends of all names; undefined for logs and texts, which could have any. */
+function formatOf(files: readonly string[]): HistoryFormat | undefined {
+  const ends = new Set(files.map((file) => path.extname(file).toLowerCase()));
+  const [end, another] = ends;
+  if (another !== undefined) return undefined;
+  if (end === ".edn") return "edn";
+  return end === ".jsonl" || end === ".json" ? "jsonl" : undefined;
+}
+
+function named<T extends string>(flag: string, given: string | undefined, all: readonly T[]): T {
+  if (given !== undefined) return oneOf(flag.slice(2), given, all);
+  throw new UsageError(`check-history needs ${flag}, one of ${all.join(", ")}`);
+}
+
+function documentOf(files: readonly string[], judged: Judgements): string {
+  const { results, refused, isPartial } = judged;
+  const document: z.input<typeof checkHistorySchema> =
+    files.length === 1 && results.length === 1
+      ? { schemaVersion: 1, ...results[0]! }
+      : {
+          schemaVersion: 1,
+          results,
+          ...(refused.length === 0 ? {} : { refused }),
+          ...(isPartial ? { partial: true } : {}),
+        };
+  return `${JSON.stringify(document)}\n`;
+}
+
+const WORDS = { true: "linearizable", false: "NOT linearizable", unknown: "unknown" } as const;
+
+function textOf(result: FileResult): string {
+  const { file, linearizable, operations, milliseconds, violations, undecided } = result;
+  const { unknownErrors } = result;
+  const word = WORDS[String(linearizable) as keyof typeof WORDS];
+  const ms = milliseconds.toFixed(1);
+  const lines = [`${file}: ${word}, ${formatCount(operations)} operations, ${ms} ms`];
+  for (const { message } of violations) {
+    for (const line of message.split("\n")) lines.push(`  ${line}`);
+  }
+  if (undecided.length > 0) lines.push(`  not decided: ${undecided.map(keyName).join(", ")}`);
+  if (unknownErrors > 0) {
+    const [whose, they] =
+      unknownErrors === 1 ? ["cas has", "it counts"] : ["cas have", "they count"];
+    lines.push(
+      `  ${unknownErrors} failed ${whose} an error that is not known: ${they} as never run`,
+    );
+  }
+  return `${lines.join("\n")}\n`;
+}
+
+function keyName(key: string): string {
+  return key === "" ? "the history has one object" : JSON.stringify(key);
+}
+
+/** Parses a value with the types of the format: 0 is a number, "0" a text. Throws UsageError. */
+function parseInitial(text: string, format: HistoryFormat, model: ModelName): Scalar {
+  const value = format === "jsonl" ? jsonScalar(text) : ednScalar(text);
+  if (value === undefined) {
+    const nothing = format === "jsonl" ? "null" : "nil";
+    throw new UsageError(
+      `--initial ${text} is no value as ${format} has them: give a number, true, false, ` +
+        `${nothing}, or a text in quotes, --initial '"${text.replaceAll(/["'\\]/g, "")}"'`,
+    );
+  }
+  try {
+    return initialOf(model, value);
+  } catch (error) {
+    if (error instanceof RangeError) throw new UsageError(`--initial ${text}: ${error.message}`);
+    throw error;
+  }
+}
+
+function jsonScalar(text: string): Scalar | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    const isExact = typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+    return value === null || (typeof value !== "object" && isExact) ? (value as Scalar) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function ednScalar(text: string): Scalar | undefined {
+  try {
+    const values = readEdn(text);
+    return values.length === 1 ? scalarOf(values[0], 1) : undefined;
+  } catch (error) {
+    if (error instanceof HistoryError) return undefined;
+    throw error;
+  }
+}

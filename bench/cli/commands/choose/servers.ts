@@ -1,0 +1,75 @@
+// `choose --store`: other databases take part beside engines. Their records stay over all starts,
+// and are removed at the end.
+
+import type { Durability } from "../../../../engines/engine.ts";
+import type { ComparedEngine } from "../../../methods/choose/trials.ts";
+import type { StartedServers } from "../../../run/started-servers.ts";
+import { clearSpace, newSpace } from "../../../stores/served/served-store.ts";
+import { withoutPasswords } from "../../../system/without-passwords.ts";
+import type { CliContext } from "../../context.ts";
+import {
+  clearAdvice,
+  connectOnce,
+  otherLevel,
+  type StoreAddressFlags,
+  writesAt,
+} from "../../flags/store-address.ts";
+import type { Installed } from "./side-by-side-run.ts";
+
+interface AskedServers {
+  readonly servers: readonly StoreAddressFlags[];
+  readonly run: { readonly durability: Durability };
+}
+
+/**
+ * Those whose servers promise this durability, each with a place of its own for the records.
+ * Rejects with UsageError, and with StoreError when one cannot be reached, or not at these levels.
+ */
+export async function reachServers(
+  context: CliContext,
+  { servers, run: { durability } }: AskedServers,
+  started: StartedServers,
+): Promise<Installed> {
+  const found: ComparedEngine[] = [];
+  const skipped: { engine: string; reason: string }[] = [];
+  for (const { store = "", ...levels } of servers) {
+    const address = await started.addressOf(store, durability);
+    const space = newSpace();
+    const { store: opened, module } = await connectOnce(address, levels, space);
+    await opened.close();
+    const place = withoutPasswords(address);
+    for (const warning of opened.warnings ?? []) context.warn(`${place}: ${warning}`);
+    const { supports, name: engine } = module;
+    const number = found.filter((each) => each.engine === engine).length + 1;
+    const name = number === 1 ? engine : `${engine}#${number}`;
+    const reason = otherLevel(supports, durability);
+    if (reason === undefined) {
+      context.warn(writesAt(place, space));
+      const server = { store: { address, replicas: 0, ...levels, space }, supports };
+      found.push({ name, engine, settings: {}, server });
+    } else {
+      context.warn(`${place} is left out: ${reason}`);
+      skipped.push({ engine, reason });
+    }
+  }
+  return { found, skipped };
+}
+
+/** Removes the records of databases. */
+export async function clearServers(
+  context: CliContext,
+  engines: readonly ComparedEngine[],
+): Promise<void> {
+  for (const { server } of engines) {
+    if (server === undefined) continue;
+    const { address = "", space = "", ...levels } = server.store;
+    const place = withoutPasswords(address);
+    try {
+      const { store } = await connectOnce(address, levels, space);
+      await clearSpace(store, { space, place }).finally(() => store.close());
+    } catch (error) {
+      const cure = clearAdvice(context, address, space);
+      context.warn(`${place} still has records: ${cure} (${(error as Error).message})`);
+    }
+  }
+}

@@ -1,0 +1,206 @@
+// `ringbench cluster`: starts, observes, changes and breaks a real cluster.
+
+import { Command } from "commander";
+import { ClusterError } from "../../../../cluster/errors.ts";
+import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
+import type {
+  ChangeProto,
+  StatusResponse,
+} from "../../../../cluster/transport/grpc/admin-service.ts";
+import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import { formatBytes, formatCount } from "../../../../reports/text/format.ts";
+import {
+  answering,
+  nodesIn,
+  setStopped,
+  startNodeProcess,
+  stopAll,
+} from "../../../stores/process-cluster.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { type AddressFlags, addClusterAddress, addressesOf } from "../../flags/cluster-address.ts";
+import { credentialsOf } from "../../flags/cluster-connection.ts";
+import { addCommand } from "./add.ts";
+import { sleeper, upCommand } from "./up.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench cluster up --nodes 3 --engine lsm --dir data
+  $ ringbench put greeting hello --cluster 127.0.0.1:7101
+  $ ringbench get greeting --cluster 127.0.0.1:7103
+  $ ringbench cluster status --cluster 127.0.0.1:7101
+  $ ringbench cluster start n2 --dir data
+  $ ringbench cluster add --dir data
+  $ ringbench cluster down --dir data
+  $ ringbench cluster up --nodes 5 --dc eu:3,us:2 --engine lsm --dir wide`;
+
+interface ChangeFlags extends AddressFlags {
+  readonly dc?: string;
+  readonly rack?: string;
+  readonly capacity?: string;
+  readonly gone?: true;
+  readonly force?: true;
+  readonly dryRun?: true;
+  readonly json?: true;
+}
+
+export function clusterVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  const verb = new Command("cluster").helpCommand(false).addHelpText("after", EXAMPLE);
+  verb.addCommand(upCommand(context, done));
+  verb.addCommand(startCommand(context));
+  verb.addCommand(addCommand(context));
+  verb.addCommand(downCommand(context));
+  verb.addCommand(statusCommand(context));
+  for (const command of changeCommands(context)) verb.addCommand(command);
+  return verb;
+}
+
+function startCommand(context: CliContext): Command {
+  return new Command("start")
+    .description("restart a node that was stopped or killed")
+    .argument("<id>", "its name")
+    .requiredOption("--dir <dir>", "the folder of the cluster")
+    .option("--json", "{id, address, pid, dc} when it serves")
+    .action(async (id: string, { dir, json }: { readonly dir: string; readonly json?: true }) => {
+      const started = await startNodeProcess(dir, id);
+      const text = `${id} serves at ${started.address}, pid ${started.pid}`;
+      context.out(`${json ? JSON.stringify(started) : text}\n`);
+    });
+}
+
+function downCommand(context: CliContext): Command {
+  return new Command("down")
+    .description("shut down all nodes of a folder, and keep their data")
+    .requiredOption("--dir <dir>", "the folder of the cluster")
+    .action(async ({ dir }: { readonly dir: string }) => {
+      nodesIn(dir);
+      setStopped(dir, true);
+      await stopAll(dir, sleeper(context));
+      const strangers = await answering(dir);
+      if (strangers.length === 0) {
+        context.out(`all nodes of ${dir} are down; their data stay there\n`);
+        return;
+      }
+      const names = strangers.map(({ id, address }) => `${id} at ${address}`).join(", ");
+      const why = "this folder did not start them, or was moved or copied since";
+      const cure = "end their processes by hand, or from the folder that they were started in";
+      throw new ClusterError("CLUSTER_SETTINGS", `still there: ${names}; ${why}: ${cure}`);
+    });
+}
+
+function statusCommand(context: CliContext): Command {
+  const command = new Command("status")
+    .description("show which nodes are up, and the state of the ring")
+    .option("--json", "one JSON document on standard output");
+  return addClusterAddress(command).action(async (flags: AddressFlags & { json?: true }) => {
+    const status = await ask(flags, (admin) => admin.status());
+    context.out(flags.json ? `${JSON.stringify(status)}\n` : statusText(status));
+  });
+}
+
+function statusText(status: StatusResponse): string {
+  const { cluster, node, epoch, step, members, waitsFor, lacking } = status;
+  const { pendingHints, storedBytes, unreached, compactionFailures } = status;
+  const width = Math.max(...members.map(({ id }) => id.length));
+  return `${[
+    `${cluster}, as ${node} sees it: ring ${epoch}, ${step}`,
+    ...members.map(({ id, address, dataCentre, rack, isUp }) => {
+      return `${id.padEnd(width)}  ${isUp ? "up  " : "DOWN"}  ${address}  ${dataCentre} ${rack}`;
+    }),
+    ...waitsFor.map((text) => `the change waits: ${text}`),
+    ...unreached.map((name) => `${node} has no connection with ${name}`),
+    ...lacking.map((name) => {
+      return `${node} is still rebuilding keyspace "${name}": other replicas answer its reads`;
+    }),
+    ...compactionFailures.map((why) => `compactions of ${node} failed: ${why}`),
+    `${node} stores ${formatBytes(storedBytes)}, and keeps ${formatCount(pendingHints)} hints`,
+  ].join("\n")}\n`;
+}
+
+/** Uses the first address that answers. */
+async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<T>): Promise<T> {
+  const [first, ...others] = addressesOf(flags);
+  const { credentials, token } = credentialsOf(flags);
+  for (const address of [first!, ...others]) {
+    const admin = new AdminClient(address, wallClockMs, credentials, token);
+    try {
+      return await run(admin);
+    } catch (error) {
+      const { code } = error as { readonly code?: string };
+      if (code !== "CLUSTER_UNAVAILABLE" || address === (others.at(-1) ?? first)) throw error;
+    } finally {
+      admin.close();
+    }
+  }
+  throw new UsageError("--cluster has no address");
+}
+
+function changeCommands(context: CliContext): Command[] {
+  const change = async (flags: ChangeFlags, request: Partial<ChangeProto>): Promise<void> => {
+    const { force = false, dryRun = false } = flags;
+    const done = await ask(flags, (admin) => admin.change({ ...request, force, dryRun }));
+    const moved = `${(100 * done.moved).toFixed(1)} % of the ring`;
+    const text = [`${dryRun ? "would move" : "moves"} ${moved}`, ...done.warnings].join("\n");
+    context.out(`${flags.json ? JSON.stringify(done) : text}\n`);
+  };
+  const newcomer = (id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) => {
+    const share = capacity === "0" ? 0 : Number(capacity);
+    return { id, dataCentre: dc, rack, capacity: share };
+  };
+  const join = new Command("join")
+    .description("add a running node that was started with seeds of this cluster")
+    .argument("<id>", "its name")
+    .option("--dc <name>", "its data centre", "dc1")
+    .option("--rack <name>", "its rack (default: one of its own)")
+    .option("--capacity <n>", "its share of the data, relative to others", "1")
+    .action((id: string, flags: ChangeFlags) => change(flags, { join: [newcomer(id, flags)] }));
+  const leave = new Command("leave")
+    .description("remove a node, and move its data to others")
+    .argument("<id>", "its name")
+    .option("--gone", "it is permanently lost: do not wait for it")
+    .action((id: string, flags: ChangeFlags) => {
+      return change(flags, flags.gone ? { gone: [id] } : { leave: [id] });
+    });
+  const replace = new Command("replace")
+    .description("replace a node with a new one")
+    .argument("<old>", "the node to replace")
+    .argument("<new>", "the new node, which must be running")
+    .option("--gone", "the old one is permanently lost: do not wait for it")
+    .action((old: string, by: string, flags: ChangeFlags) => {
+      const gone = flags.gone ? [old] : [];
+      return change(flags, { replace: { [old]: newcomer(by, flags) }, gone });
+    });
+  const repair = addClusterAddress(
+    new Command("repair").description(
+      "compare the replicas of a node with all others, and repair them",
+    ),
+  ).action(async (flags: AddressFlags) => void (await ask(flags, (admin) => admin.repair())));
+  const snapshot = addClusterAddress(
+    new Command("snapshot")
+      .description("take a snapshot of the stores of a node")
+      .argument(
+        "<name>",
+        "name of the snapshot: a new folder in `snapshots`, beside the node's data",
+      ),
+  ).action(async (name: string, flags: AddressFlags) => {
+    await ask(flags, (admin) => admin.snapshot(name));
+  });
+  const ring = addClusterAddress(new Command("ring").description("print the ring as text")).action(
+    async (flags: AddressFlags) => {
+      context.out(`${(await ask(flags, (admin) => admin.ring())).ring}\n`);
+    },
+  );
+  const abandon = addClusterAddress(
+    new Command("abandon").description("abandon the current ring change"),
+  ).action(async (flags: AddressFlags) => {
+    await ask(flags, (admin) => admin.change({ abandon: true }));
+    context.out("abandoned: the ring has its old owners\n");
+  });
+  const changes = [join, leave, replace].map((command) => {
+    return addClusterAddress(command)
+      .option("--dry-run", "show which data would move or be lost, and change nothing")
+      .option("--force", "even if replicas or writes may be lost")
+      .option("--json", "one JSON document on standard output");
+  });
+  return [...changes, abandon, ring, repair, snapshot];
+}

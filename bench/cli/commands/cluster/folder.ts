@@ -1,0 +1,70 @@
+// Inspects the folder of a cluster before it is opened, so that errors can suggest the right flags.
+
+import fs from "node:fs";
+import path from "node:path";
+import { MARK_NAME, readIdentity } from "../../../../engines/storage/folder.ts";
+import { shellWord } from "../../../../reports/text/format.ts";
+import {
+  clusterFlagsText,
+  type MarkedCluster,
+  parseClusterMark,
+} from "../../../stores/cluster-mark.ts";
+import { type MeasuredCluster, totalOf } from "../../../stores/measured-cluster.ts";
+import { UsageError } from "../../../system/usage.ts";
+
+/** Undefined for a new folder or a damaged mark; opening the store reports the details. */
+export function markOf(dir: string): string | undefined {
+  const file = path.join(dir, MARK_NAME);
+  return fs.existsSync(file) ? readIdentity(fs.readFileSync(file))?.engine : undefined;
+}
+
+export interface AskedStore {
+  /** The command by which the user calls this program. */
+  readonly program: string;
+  readonly dir: string;
+  /** The engine's name as the user gave it; below, as the engine reports it. */
+  readonly asked: string;
+  readonly engine: string;
+  /** Undefined for an engine without a cluster. */
+  readonly cluster: MeasuredCluster | undefined;
+  /** Whether the store must have been loaded before. */
+  readonly mustExist: boolean;
+}
+
+/**
+ * Throws UsageError when the folder belongs to a cluster but another store is requested, or to an
+ * engine but a cluster is requested, or when a cluster must exist and does not.
+ */
+export function checkClusterFolder(store: AskedStore): void {
+  const { program, dir, asked, engine, cluster, mustExist } = store;
+  const mark = markOf(dir);
+  const there = mark === undefined ? undefined : parseClusterMark(mark);
+  const flagsOf = (marked: MarkedCluster): string => {
+    const isAsked = marked.engine === engine;
+    return clusterFlagsText({ ...marked, engine: isAsked ? asked : marked.engine });
+  };
+  if (cluster === undefined) {
+    if (there === undefined) return;
+    throw new UsageError(`${dir} holds a cluster, not an engine: give ${flagsOf(there)}`);
+  }
+  const { conflicts } = cluster;
+  const counts = { nodes: totalOf(cluster.nodes), n: totalOf(cluster.replicas) };
+  const wanted: MarkedCluster = { engine, ...counts, conflicts };
+  if (mark === undefined) {
+    if (!mustExist || !isEmpty(dir)) return;
+    const load = `${program} ycsb load ${flagsOf(wanted)} --dir ${shellWord(dir)}`;
+    throw new UsageError(`${dir} holds no cluster: load it first, by ${load}`);
+  }
+  if (there === undefined) {
+    const what = `${dir} holds data of engine ${mark}, which is no cluster`;
+    throw new UsageError(`${what}: leave --nodes out, or choose another folder`);
+  }
+  if (flagsOf(there) === flagsOf(wanted)) return;
+  const what = `${dir} holds another cluster than ${flagsOf(wanted)}`;
+  throw new UsageError(`${what}: give ${flagsOf(there)}, or choose another folder`);
+}
+
+/** Whether the folder is empty or does not exist. */
+export function isEmpty(dir: string): boolean {
+  return !fs.existsSync(dir) || fs.readdirSync(dir).length === 0;
+}

@@ -1,0 +1,295 @@
+// `ringbench cluster up`: runs all nodes of a cluster as processes on this machine until Ctrl-C.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Command } from "commander";
+import type { ConflictMode } from "../../../../cluster/keyspace.ts";
+import { DURABILITIES } from "../../../../engines/engine.ts";
+import { loadEngine } from "../../../../engines/registry.ts";
+import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
+import { MARK_NAME } from "../../../../engines/storage/folder.ts";
+import { shellWord } from "../../../../reports/text/format.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { lockPorts } from "../../../faults/free-ports.ts";
+import { parseBytes, parseCentres, parseCount, parseTimeIn } from "../../../spec/numbers.ts";
+import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
+import {
+  checkPorts,
+  isCluster,
+  isStopped,
+  isThere,
+  layOut,
+  movePorts,
+  nodesIn,
+  openWires,
+  type ProcessClusterShape,
+  pidOf,
+  portOf,
+  type StartedNode,
+  serveProvider,
+  setStopped,
+  startNodeProcess,
+  stopAll,
+  untilWhole,
+} from "../../../stores/process-cluster.ts";
+import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { isEmpty } from "./folder.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench cluster up --nodes 3 --engine lsm --dir data
+  $ ringbench cluster up --nodes 5 --dc eu:3,us:2 --engine lsm --dir wide
+  $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
+
+The cluster of an existing folder keeps its nodes and settings (DIR/ID/node.yaml);
+of the flags only --port changes it.`;
+
+const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
+const CALLS = ["stream", "unary"] as const;
+const NODES_MAX = 64;
+const PORT = 7101;
+const WATCH_EVERY_MS = 200;
+
+interface UpFlags {
+  readonly nodes: string;
+  readonly dc?: string;
+  readonly engine: string;
+  readonly dir: string;
+  readonly n?: string;
+  readonly durability: string;
+  readonly conflicts: string;
+  readonly cacheBytes: string;
+  readonly port?: string;
+  readonly autoscale?: string;
+  readonly nodeRequests: string;
+  readonly replicaCalls: string;
+  readonly delayMs: string;
+  readonly json?: true;
+}
+
+export function upCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("up")
+    .description("start all nodes on this machine, and stop them on Ctrl-C")
+    .option("--nodes <n>", "how many", "3")
+    .option("--dc <name:n,...>", "how many in each data centre (default: all in dc1)")
+    .option("--engine <name>", "their storage engine", "lsm")
+    .requiredOption("--dir <dir>", "their folder; existing data is kept")
+    .option("--n <n>", "N: replicas of a key in each data centre (default: 3, or as many as nodes)")
+    .option("--durability <level>", DURABILITIES.join(", "), "os")
+    .option("--conflicts <policy>", CONFLICTS.join(", "), "dvv")
+    .option("--cache-bytes <bytes>", "of each node, for caches and in-memory tails", "64MiB")
+    .option(
+      "--autoscale <min..max>",
+      "add and remove nodes by load, within this range per data centre",
+    )
+    .option(
+      "--node-requests <n>",
+      "target load of a node with --autoscale, in requests per second",
+      "20000",
+    )
+    .option("--replica-calls <how>", `${CALLS.join(" or ")}: a slow baseline to measure`, "stream")
+    .option("--delay-ms <n>", "network delay between nodes, and from clients", "0")
+    .option(
+      "--port <port>",
+      `of the first node; the others follow (default: ${PORT}, or the next that are free)`,
+    )
+    .option("--json", "one line when all serve: {dir, nodes: [{id, address, pid, dc, cluster}]}")
+    .addHelpText("after", EXAMPLE)
+    .action(async (flags: UpFlags) => done(await up(context, flags)));
+}
+
+/** Throws UsageError and ClusterError CLUSTER_SETTINGS. */
+function shapeOf(flags: UpFlags): ProcessClusterShape {
+  const nodes = centresOf(flags);
+  const most = Math.min(...Object.values(nodes));
+  const n = flags.n === undefined ? Math.min(3, most) : parseCount("--n", flags.n, { min: 1 });
+  const replicas = Object.fromEntries(
+    Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
+  );
+  const durability = oneOf("durability", flags.durability, DURABILITIES);
+  const conflicts = oneOf("value of --conflicts", flags.conflicts, CONFLICTS);
+  return {
+    cluster: "ringbench",
+    engine: flags.engine,
+    cacheBytes: parseBytes("--cache-bytes", flags.cacheBytes, { min: 0 }),
+    keyspaces: [{ name: "data", replicas, durability, conflicts }],
+    nodes,
+    replicaCalls: oneOf("value of --replica-calls", flags.replicaCalls, CALLS),
+    ...autoscaleOf(flags),
+    delayMs: parseTimeIn("ms", "--delay-ms", flags.delayMs, { min: 0, max: 10_000 }),
+    port: parseCount("--port", flags.port ?? String(PORT), { min: 1, max: 65_535 }),
+    isPortFixed: flags.port !== undefined,
+  };
+}
+
+async function up(context: CliContext, flags: UpFlags): Promise<Exit> {
+  const shape = shapeOf(flags);
+  const lock = await lockPorts(context.timer, () => {
+    context.warn("another cluster is starting on this machine: this one waits for its ports");
+  });
+  try {
+    return await serve(context, flags, shape, lock);
+  } finally {
+    lock.release();
+  }
+}
+
+/** @param lock released when all nodes have their ports. */
+async function serve(
+  context: CliContext,
+  flags: UpFlags,
+  shape: ProcessClusterShape,
+  lock: FolderLock,
+): Promise<Exit> {
+  const { dir } = flags;
+  const isNew = !isCluster(dir);
+  let isToClear = isEmpty(dir);
+  if (isNew) {
+    if (fs.existsSync(path.join(dir, MARK_NAME))) {
+      throw new UsageError(`${dir} holds the store of an engine: choose another folder`);
+    }
+    checkNodeEngine(await loadEngine(shape.engine));
+  }
+  await layOut(dir, shape);
+  const running = nodesIn(dir).find(({ id }) => pidOf(dir, id) !== undefined);
+  if (running !== undefined) {
+    const cure = `\`${context.program} cluster down --dir ${shellWord(dir)}\` stops them`;
+    throw new UsageError(`nodes of ${dir} run already, ${running.id} among them: ${cure}`);
+  }
+  const ports = nodesIn(dir).map(({ address }) => portOf(address));
+  if (isNew) {
+    if (ports.some((port, i) => port !== shape.port + i)) {
+      const what = `not all ports from ${shape.port} on are free`;
+      context.warn(`${what}: the nodes take ${ports.join(", ")}`);
+    }
+  } else if (shape.isPortFixed && ports[0] !== shape.port) await movePorts(dir, shape.port);
+  else await checkPorts(dir);
+  setStopped(dir, false);
+  const warn = (): void => context.warn("stopping all nodes");
+  const interrupt = new Interrupt({ warn, clock: context.clock });
+  const sleep = sleeper(context);
+  const wires = await openWires(dir, { ...context, random: new Random(1) });
+  try {
+    const started = await Promise.all(
+      nodesIn(dir).map(({ id }) => {
+        return startNodeProcess(dir, id, { onChild: (child) => serveProvider(child, dir) });
+      }),
+    );
+    isToClear = false;
+    lock.release();
+    await tellWhole(context, flags, started, interrupt.signal);
+    await watchNodes(context, dir, interrupt.signal);
+  } finally {
+    await stopAll(dir, sleep);
+    // A cluster that never served has no data, and its settings could make the next start fail too.
+    if (isToClear) {
+      for (const name of fs.readdirSync(dir)) fs.rmSync(path.join(dir, name), { recursive: true });
+    }
+    await Promise.all(wires.map((wire) => wire.close()));
+    interrupt.close();
+  }
+  return Exit.ok;
+}
+
+/** Short reaction times, since a node on the same machine starts within seconds. */
+function autoscaleOf({ autoscale, nodeRequests }: UpFlags) {
+  if (autoscale === undefined) return {};
+  const [min = "", max = ""] = autoscale.split("..");
+  const range = { min: 1, max: NODES_MAX };
+  const limits = {
+    min: parseCount("--autoscale, its minimum,", min, range),
+    max: parseCount("--autoscale, its maximum,", max, range),
+  };
+  const requestsPerSecond = parseCount("--node-requests", nodeRequests, { min: 1 });
+  const times = { intervalMs: 1000, smoothingMs: 5000, coolDownMs: 15_000 };
+  return { autoscale: { ...limits, requestsPerSecond, ...times } };
+}
+
+/** Reports nodes that end or come back. It does not restart them. */
+async function watchNodes(context: CliContext, dir: string, signal: AbortSignal): Promise<void> {
+  const down = new Set<string>();
+  /** Nodes that were started. One that is being added is in the list before. */
+  const started = new Set(nodesIn(dir).map(({ id }) => id));
+  /** Process ids of running nodes, cached since looking up a process is slow on some systems. */
+  const pids = new Map<string, number>();
+  while (!signal.aborted) {
+    await sleepUntil(context, WATCH_EVERY_MS, signal);
+    if (signal.aborted || isStopped(dir)) return;
+    for (const { id } of nodesIn(dir)) {
+      const known = pids.get(id);
+      if (known !== undefined && isThere(known)) continue;
+      const pid = pidOf(dir, id);
+      const isDown = pid === undefined;
+      if (!isDown) {
+        pids.set(id, pid);
+        started.add(id);
+      }
+      if (isDown === down.has(id) || !started.has(id) || signal.aborted) continue;
+      if (isDown) down.add(id);
+      else down.delete(id);
+      const start = `${context.program} cluster start ${id} --dir ${shellWord(dir)}`;
+      context.warn(isDown ? `${id} has ended; \`${start}\` starts it again` : `${id} runs again`);
+    }
+  }
+}
+
+/** Resolves after this time, or at once when the signal is aborted. */
+export function sleepUntil({ timer }: CliContext, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const cancel = timer.after(ms * 1e6, end);
+    signal.addEventListener("abort", end);
+  });
+}
+
+export function sleeper({ timer }: CliContext): (ms: number) => Promise<void> {
+  return (ms) => new Promise<void>((resolve) => void timer.after(ms * 1e6, resolve));
+}
+
+/** Reports which nodes cannot reach each other yet, and finally that all serve. */
+async function tellWhole(
+  context: CliContext,
+  flags: UpFlags,
+  started: readonly StartedNode[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { dir } = flags;
+  const hasEnded = (id: string): boolean => pidOf(dir, id) === undefined;
+  for (;;) {
+    const apart = await untilWhole(context.timer, started, hasEnded, signal);
+    if (signal.aborted || isStopped(dir)) return;
+    if (apart.length === 0) break;
+    context.warn(`${apart.join(", ")}: see ${dir}/ID/log`);
+  }
+  tellStarted(context, flags, started);
+}
+
+/** Prints the connection string, which names the cluster so that clients refuse any other one. */
+function tellStarted(context: CliContext, { dir, json }: UpFlags, nodes: readonly StartedNode[]) {
+  const [{ cluster, address }] = nodes as [StartedNode];
+  const line = `export ${CLUSTER_VARIABLE}=${cluster}@${address}\n`;
+  if (json) {
+    context.stderr.write(line);
+    context.out(`${JSON.stringify({ dir, nodes })}\n`);
+    return;
+  }
+  const lines = nodes.map(({ id, address, pid, dc }) => `${id}  ${address}  ${dc}  pid ${pid}\n`);
+  context.out(`${lines.join("")}All serve. Ctrl-C stops them; their data stays.\n`);
+  context.out(`For clients in another shell:\n${line}`);
+}
+
+function centresOf({ nodes, dc }: UpFlags): Record<string, number> {
+  const all = parseCount("--nodes", nodes, { min: 1, max: NODES_MAX });
+  if (dc === undefined) return { dc1: all };
+  const centres = parseCentres(dc);
+  const sum = Object.values(centres).reduce((a, b) => a + b, 0);
+  if (sum === all) return centres;
+  throw new UsageError(`--dc has ${sum} nodes in all, and --nodes says ${all}: make them agree`);
+}

@@ -1,0 +1,354 @@
+// `ringbench conform MODULE`: runs the conformance suite and a short benchmark on one engine, or
+// the suite on one compaction policy.
+
+import { Command } from "commander";
+import type { ListedCase } from "../../../../engines/conformance/subject.ts";
+import {
+  type SupervisedReport,
+  type SupervisedResult,
+  superviseConformance,
+} from "../../../../engines/conformance/supervisor.ts";
+import { EngineError } from "../../../../engines/errors.ts";
+import { loadEngine } from "../../../../engines/registry.ts";
+import {
+  formatCount,
+  formatNanoseconds,
+  formatRate,
+  shellWord,
+} from "../../../../reports/text/format.ts";
+import { oneLine } from "../../../../reports/text/plain-text.ts";
+import { unknownName } from "../../../../workloads/nearest.ts";
+import { compareEngines } from "../../../methods/engines/compare-engines.ts";
+import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
+import { startExecutor } from "../../../run/executor.ts";
+import { suiteRuns } from "../../../run/suite.ts";
+import { checkEngineFile } from "../../../spec/engine-list.ts";
+import { parseCount, parseTimeIn } from "../../../spec/numbers.ts";
+import { partSchema } from "../../../spec/table.ts";
+import { DataDir } from "../../../system/data-dir.ts";
+import { checkDataFolder } from "../../../system/folders.ts";
+import { Exit, UsageError } from "../../../system/usage.ts";
+import { type CliContext, terminalLine } from "../../context.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { ProgressView } from "../../terminal/progress.ts";
+import { type ConformDocument, conformJsonSchema } from "./document.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench conform ./my-engine.ts
+  $ ringbench conform ./my-engine.ts --filter crash --seed 7
+  $ ringbench conform hashlog --no-bench --json
+  $ ringbench conform ./my-policy.ts
+
+MODULE is a file, a package that is installed here, or an engine of ringbench. It exports an
+EngineModule as \`engine\`, or a CompactionPolicy as \`policy\`. Exit code 1 when a rule is
+broken.`;
+
+interface ConformFlags {
+  readonly seed: string;
+  readonly filter?: string;
+  readonly timeout: string;
+  readonly bench: boolean;
+  readonly dir?: string;
+  readonly json?: true;
+  readonly schema?: true;
+}
+
+export function conformVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("conform")
+    .argument("[module]", "the engine or compaction policy: a file, a package or a name")
+    .option("--seed <n>", "seed of the random cases", "1")
+    .option("--filter <text>", "only cases whose name contains it, and no benchmark")
+    .option("--timeout <seconds>", "how long one case may take", "60")
+    .option("--no-bench", "leave the benchmark out")
+    .option("--dir <dir>", "where the data goes, removed at the end", "results")
+    .option("--json", "one JSON document on standard output")
+    .option("--schema", "print the JSON Schema of that document, and nothing else")
+    .addHelpText("after", EXAMPLE)
+    .action(async (module: string | undefined, flags: ConformFlags) => {
+      if (flags.schema) {
+        context.out(`${JSON.stringify(conformJsonSchema(), null, 2)}\n`);
+        return;
+      }
+      if (module === undefined)
+        throw new UsageError("conform needs <module>, the engine or policy to test");
+      done(await conform(context, module, flags));
+    });
+}
+
+async function conform(context: CliContext, specifier: string, flags: ConformFlags): Promise<Exit> {
+  const seed = parseCount("--seed", flags.seed, { min: 0, max: 2 ** 32 - 1 });
+  const deadlineMs = 1000 * parseTimeIn("s", "--timeout", flags.timeout, { min: 0.1, max: 86_400 });
+  checkEngineFile(specifier);
+  const dataParent = checkDataFolder(context, "--dir", flags.dir);
+  const interrupt = new Interrupt(context);
+  const dataDir = new DataDir(dataParent);
+  try {
+    const view = new ConformProgress(context, flags.json !== true);
+    const startNs = context.clock.now();
+    let isLoaded = false;
+    const report = await superviseConformance({
+      specifier,
+      tempDir: dataDir.path,
+      seed,
+      deadlineMs,
+      signal: interrupt.signal,
+      onLoaded: (facts, cases) => {
+        isLoaded = true;
+        const chosen = chosenCases(cases, flags.filter);
+        view.loaded(titleOf(facts.policy, facts.name, facts.version), chosen.length);
+        return chosen;
+      },
+      onBegin: (name) => view.begin(name),
+      onResult: (result) => view.result(result),
+    }).catch((error) => {
+      const waitedMs = (context.clock.now() - startNs) / 1e6;
+      throw isLoaded || waitedMs < deadlineMs ? error : openHangs(specifier, deadlineMs, error);
+    });
+    view.end();
+    const found = documentOf(context.program, specifier, seed, report);
+    // The short benchmark would hardly compact anything.
+    const isEngine = found.policy === undefined;
+    const withBench = flags.bench && flags.filter === undefined && isEngine;
+    const benchmark =
+      withBench && found.conforms && !found.partial
+        ? await runBenchmark(context, { specifier, seed, dataParent: dataDir.path, interrupt })
+        : undefined;
+    const document = benchmark === undefined ? found : { ...found, benchmark };
+    if (flags.json === true) context.out(`${JSON.stringify(document)}\n`);
+    else context.out(conformText(document, withBench));
+    return exitOf(context, document, interrupt.signal.aborted);
+  } finally {
+    dataDir.close();
+    interrupt.close();
+  }
+}
+
+/** The error for an engine that did not answer its first call of `open` before the cases. */
+function openHangs(specifier: string, deadlineMs: number, cause: unknown): EngineError {
+  return new EngineError(
+    "ENGINE_UNAVAILABLE",
+    `engine ${specifier}: \`open\` hangs, or the module does when it is imported: ` +
+      `no answer within ${deadlineMs / 1000} s; fix it, or raise --timeout`,
+    { cause },
+  );
+}
+
+/** Throws UsageError when no name contains the text of `--filter`. */
+function chosenCases(cases: readonly ListedCase[], filter = ""): readonly ListedCase[] {
+  const chosen = cases.filter(({ name }) => name.includes(filter));
+  if (chosen.length > 0) return chosen;
+  const topics = [...new Set(cases.map(({ name }) => name.split(":")[0]!))];
+  const unknown = unknownName("topic of a case", filter, topics);
+  throw new UsageError(`${unknown} (${topics.join(", ")})`);
+}
+
+function documentOf(
+  program: string,
+  module: string,
+  seed: number,
+  report: SupervisedReport,
+): ConformDocument {
+  const { facts, results } = report;
+  const count = (outcome: SupervisedResult["outcome"]) =>
+    results.filter((result) => result.outcome === outcome).length;
+  const broken = results.filter(({ outcome }) => outcome === "failed").map(({ rule }) => rule);
+  return {
+    schemaVersion: 1,
+    module,
+    engine: facts.name,
+    ...(facts.policy === undefined ? {} : { policy: facts.policy }),
+    version: facts.version,
+    description: facts.description,
+    supports: { ...facts.supports },
+    seed,
+    conforms: broken.length === 0,
+    passed: count("passed"),
+    failed: count("failed"),
+    notApplicable: count("not-applicable"),
+    partial: report.partial,
+    brokenRules: [...new Set(broken)],
+    cases: results.map((result) => ({
+      ...result,
+      claims: [...result.claims],
+      ...(result.outcome === "failed"
+        ? { repeat: repeatCommand(program, module, seed, result.name) }
+        : {}),
+    })),
+  };
+}
+
+function repeatCommand(program: string, module: string, seed: number, name: string): string {
+  return `${program} conform ${shellWord(module)} --seed ${seed} --filter ${shellWord(name)}`;
+}
+
+function exitOf(context: CliContext, document: ConformDocument, interrupted: boolean): Exit {
+  if (document.failed > 0) {
+    const rules = document.brokenRules.join(", ");
+    const name = document.policy ?? document.engine;
+    context.warn(`${name} does not conform: ${document.failed} cases fail (${rules})`);
+    return Exit.bad;
+  }
+  if (interrupted) {
+    context.warn("interrupted: not every case was run");
+    return Exit.interrupted;
+  }
+  const errors = document.benchmark?.rows.reduce((sum, row) => sum + row.errors, 0) ?? 0;
+  if (errors === 0) return Exit.ok;
+  context.warn(`${errors} operations of the benchmark failed`);
+  return Exit.bad;
+}
+
+function titleOf(policy: string | undefined, engine: string, version: string): string {
+  const name = `${engine} ${version}`;
+  return policy === undefined ? name : `${policy}, a compaction policy of ${name}`;
+}
+
+const MARKS = { passed: "pass", failed: "FAIL", "not-applicable": " -  " } as const;
+
+function conformText(document: ConformDocument, withBench: boolean): string {
+  const { engine, policy, version, passed, failed, notApplicable, partial } = document;
+  const title = titleOf(policy, engine, version);
+  const lines = [oneLine(policy === undefined ? `${title}: ${document.description}` : title), ""];
+  const width = Math.max(10, ...document.cases.map(({ rule }) => rule.length));
+  for (const one of document.cases) {
+    const claims = one.claims.map((claim) => `supports.${claim}`).join(", ");
+    const detail = one.outcome === "not-applicable" ? `: ${one.reason}` : "";
+    lines.push(`${MARKS[one.outcome]}  ${one.rule.padEnd(width)}  ${one.name}${detail}`);
+    if (one.outcome !== "failed") continue;
+    lines.push(`      rule ${one.rule}: ${one.ruleText}`);
+    if (claims !== "") lines.push(`      claimed by ${claims}`);
+    lines.push(`      seen: ${one.message}`);
+    lines.push(`      again: ${one.repeat}`);
+  }
+  lines.push("");
+  const verdict = document.conforms ? "conforms" : "does not conform";
+  const counts = `${passed} passed, ${failed} failed, ${notApplicable} not claimed or not testable`;
+  lines.push(
+    `${oneLine(policy ?? engine)} ${partial ? "was not tested to the end" : verdict}: ${counts}`,
+  );
+  if (!document.conforms) {
+    lines.push("Broken rules:");
+    const texts = new Map(document.cases.map(({ rule, ruleText }) => [rule, ruleText]));
+    for (const rule of document.brokenRules) lines.push(`  ${rule}: ${texts.get(rule)}`);
+    if (withBench) lines.push("No benchmark, since the engine is incorrect.");
+  }
+  lines.push("");
+  if (document.benchmark !== undefined) lines.push(benchmarkText(document.benchmark), "");
+  return lines.join("\n");
+}
+
+const RECORDS = 30_000;
+/** Limit for each benchmark, so that a slow engine gives a partial row instead of a long wait. */
+const TIME_MAX = "5s";
+const CACHE_BYTES = 32 * 1024 * 1024;
+
+type ConformBenchmark = NonNullable<ConformDocument["benchmark"]>;
+
+interface BenchmarkOptions {
+  readonly specifier: string;
+  readonly seed: number;
+  readonly dataParent: string;
+  readonly interrupt: Interrupt;
+}
+
+/**
+ * Runs a short benchmark, which shows whether the engine works in the harness, and its rough speed.
+ * It uses the harness of `engines` with the durability `os`, or the first that the engine has.
+ */
+async function runBenchmark(
+  context: CliContext,
+  { specifier, seed, dataParent, interrupt }: BenchmarkOptions,
+): Promise<ConformBenchmark> {
+  const { supports } = await loadEngine(specifier);
+  const reads = supports.scan ? ["readrandom", "readseq"] : ["readrandom"];
+  const benchmarks = ["fillrandom", ...reads];
+  const part = partSchema.parse({
+    engine: specifier,
+    durability: supports.durability.includes("os") ? "os" : supports.durability[0]!,
+    cache: CACHE_BYTES,
+    workload: {
+      ...{ name: benchmarks, records: RECORDS, time: TIME_MAX },
+      value: dbBenchSuite.defaultValueBytes,
+    },
+    load: { clients: 1 },
+  });
+  const { rows, failure } = await compareEngines({
+    suite: dbBenchSuite,
+    asked: suiteRuns(part).map((run) => ({ ...run, benchmarks, seed })),
+    repeat: 1,
+    dataParent,
+    execute: startExecutor(context, dataParent, seed),
+    timer: context.timer,
+    signal: interrupt.signal,
+    progress: new ProgressView({
+      stream: context.stderr,
+      phases: benchmarks.length,
+      quiet: false,
+      colour: context.colour,
+    }),
+    onSkipped: ({ engine, reason }) => context.warn(`engine ${engine} is left out: ${reason}`),
+  });
+  if (failure !== undefined) throw failure;
+  return { indicative: true, records: RECORDS, rows };
+}
+
+function benchmarkText({ records, rows }: ConformBenchmark): string {
+  const lines = [
+    `A short benchmark of ${formatCount(records)} records of ` +
+      `${dbBenchSuite.defaultValueBytes} bytes at ${rows[0]?.durability ?? "no level"}. ` +
+      "Indicative: compare with `ringbench engines`.",
+  ];
+  for (const row of rows) {
+    const p99 = row.latencyNs === undefined ? "" : `, p99 ${formatNanoseconds(row.latencyNs.p99)}`;
+    const partial = row.invalid ? `, ${row.failure}` : row.partial ? ", partial" : "";
+    lines.push(
+      `  ${row.benchmark.padEnd(12)}${formatRate(row.opsPerSec).padStart(8)} ops/s${p99}${partial}`,
+    );
+  }
+  return lines.join("\n");
+}
+
+/** Prints one line per case to standard error, which shows where the suite is or hangs. */
+class ConformProgress {
+  readonly #context: CliContext;
+  readonly #showResults: boolean;
+  readonly #bar: boolean;
+  #cases = 0;
+  #number = 0;
+
+  constructor(context: CliContext, showResults: boolean) {
+    this.#context = context;
+    this.#showResults = showResults;
+    this.#bar = context.stderr.isTTY === true;
+  }
+
+  loaded(title: string, cases: number): void {
+    this.#cases = cases;
+    this.#context.stderr.write(`${terminalLine(title)}: ${cases} cases\n`);
+  }
+
+  begin(name: string): void {
+    this.#number++;
+    if (this.#bar) this.#draw(`[${this.#number}/${this.#cases}] ${name} ...`);
+  }
+
+  result(result: SupervisedResult): void {
+    this.#draw("");
+    if (result.outcome === "failed" && this.#showResults) {
+      this.#context.stderr.write(`[${this.#number}/${this.#cases}] FAIL ${result.name}\n`);
+    } else if (!this.#bar && this.#number % 10 === 0) {
+      this.#context.stderr.write(`[${this.#number}/${this.#cases}]\n`);
+    }
+  }
+
+  end(): void {
+    this.#draw("");
+  }
+
+  #draw(text: string): void {
+    if (!this.#bar) return;
+    const width = (this.#context.stderr.columns ?? 80) - 1;
+    this.#context.stderr.write(`\r\x1b[K${text.slice(0, width)}`);
+  }
+}

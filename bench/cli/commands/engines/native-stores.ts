@@ -1,0 +1,119 @@
+// `--db-bench` and `--rival`: compares with programs that take db_bench's flags.
+
+import { findDbBenchmark } from "../../../../workloads/db-bench/benchmarks.ts";
+import { OperationKind } from "../../../../workloads/workload.ts";
+import { dbBenchCacheBytes, findDbBench, findRival } from "../../../db-bench/program.ts";
+import { DbBenchStore } from "../../../db-bench/store.ts";
+import type { SkippedEngine } from "../../../methods/engines/compare-engines.ts";
+import type { StoreBeside } from "../../../run/suite.ts";
+import { parseBytes } from "../../../spec/numbers.ts";
+import { parseList, UsageError } from "../../../system/usage.ts";
+
+export interface NativeFlags {
+  readonly suite: string;
+  readonly dbBench?: true;
+  readonly dbBenchCache?: string;
+  readonly rival: readonly string[];
+}
+
+interface NativeStores {
+  /** One store for each rival, and each cache size of db_bench. */
+  readonly stores: readonly StoreBeside[];
+  /** Skipped stores with the reason. */
+  readonly skipped: readonly SkippedEngine[];
+}
+
+const NAME = "db_bench";
+const NOT_THERE = "it is not on the PATH (Debian: rocksdb-tools)";
+const NO_SIZE = "it does not say how large its own cache is";
+
+export function wantsDbBench(flags: NativeFlags): boolean {
+  return flags.dbBench === true || flags.dbBenchCache !== undefined;
+}
+
+/**
+ * Throws UsageError for incompatible flags, and for a rival that does not answer.
+ *
+ * @param engines those beside them.
+ */
+export function nativeStores(
+  flags: NativeFlags,
+  engines: readonly { readonly name: string }[],
+): NativeStores {
+  const asked = [
+    ...(wantsDbBench(flags) ? ["--db-bench"] : []),
+    ...flags.rival.map(() => "--rival"),
+  ];
+  if (asked.length > 0 && flags.suite !== NAME) {
+    throw new UsageError(`${asked[0]} is for suite ${NAME}`);
+  }
+  const own = wantsDbBench(flags) ? dbBenchStores(flags) : { stores: [], skipped: [] };
+  const taken = [NAME, ...[...engines, ...own.stores].map(({ name }) => name)];
+  return { ...own, stores: [...own.stores, ...rivalStores(flags.rival, taken)] };
+}
+
+function dbBenchStores(flags: NativeFlags): NativeStores {
+  const caches = parseList("--db-bench-cache", flags.dbBenchCache ?? "same");
+  const named = [...new Set(caches)].map((cache) => cacheOf(cache));
+  const program = findDbBench();
+  if (program === undefined) {
+    const skipped = named.map(({ name }) => ({ engine: name, reason: NOT_THERE, isAbsent: true }));
+    return { stores: [], skipped };
+  }
+  const stores: StoreBeside[] = [];
+  const skipped: SkippedEngine[] = [];
+  for (const { name, bytes } of named) {
+    const cacheBytes = bytes?.();
+    const isKnown = bytes === undefined || cacheBytes !== undefined;
+    if (isKnown) stores.push(new DbBenchStore({ name, program, cacheBytes }));
+    else skipped.push({ engine: name, reason: NO_SIZE, isAbsent: false });
+  }
+  return { stores, skipped };
+}
+
+interface NamedCache {
+  /** Engine name for the rows. */
+  readonly name: string;
+  /** Absent for that of the engines. */
+  readonly bytes?: () => number | undefined;
+}
+
+function cacheOf(cache: string): NamedCache {
+  if (cache === "same") return { name: NAME };
+  if (cache === "default") return { name: `${NAME}-default`, bytes: dbBenchCacheBytes };
+  const given = parseBytes("--db-bench-cache", cache, { min: 0 });
+  return { name: `${NAME}-${cache}`, bytes: () => given };
+}
+
+// Rivals
+
+/** @param taken names of other stores; a rival of the same name gets a number. */
+function rivalStores(commands: readonly string[], taken: readonly string[]): StoreBeside[] {
+  const names = new Set(taken);
+  return commands.map((command) => {
+    const program = findRival(command);
+    if (typeof program === "string") throw new UsageError(`--rival "${command}" ${program}`);
+    let name = program.name;
+    for (let number = 2; names.has(name); number++) name = `${program.name}#${number}`;
+    names.add(name);
+    return new DbBenchStore({ name, program });
+  });
+}
+
+/**
+ * An LSM tree reads slower while it still compacts what was written. So beside rivals `readrandom`
+ * after writes is measured before and after that.
+ */
+export function withReadsAfterWrites(
+  { rival, suite }: NativeFlags,
+  benchmarks: readonly string[],
+): readonly string[] {
+  if (rival.length === 0 || suite !== NAME) return benchmarks;
+  return benchmarks.flatMap((name, i, all) => {
+    const before = i === 0 ? undefined : findDbBenchmark(all[i - 1]!);
+    const isWriting =
+      before?.kind === OperationKind.insert || before?.kind === OperationKind.update;
+    const isAfterWrites = isWriting && before.shape !== "compaction";
+    return name === "readrandom" && isAfterWrites ? ["readafterwrites", name] : [name];
+  });
+}

@@ -1,0 +1,239 @@
+// `ringbench gate ab`: measures two versions alternately on one machine until the result is clear.
+
+import path from "node:path";
+import { Command } from "commander";
+import { formatDuration } from "../../../../reports/text/format.ts";
+import { baseOf } from "../../../methods/gate/base-version.ts";
+import { wordsOfBase } from "../../../methods/gate/new-engines.ts";
+import {
+  inTurn,
+  type Look,
+  type MeasurePair,
+  runTrial,
+  type Side,
+  together,
+} from "../../../methods/gate/trial.ts";
+import {
+  Checkout,
+  measureRun,
+  programIn,
+  removeDeadWorktrees,
+} from "../../../methods/gate/versions.ts";
+import { parseCount } from "../../../spec/numbers.ts";
+import { DataDir } from "../../../system/data-dir.ts";
+import { Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { saveCommand } from "../../flags/save-command.ts";
+import { collect } from "../../flags/setting-flags.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import {
+  addOutputs,
+  addRules,
+  checkOutputs,
+  DEFAULT_WORDS,
+  judgementOptions,
+  measuredWords,
+  type OutputFlags,
+  type RulesFlags,
+  tellJudgement,
+  tellVerdict,
+} from "./flags.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench gate ab
+  $ ringbench gate ab --base main --build "npm ci && npm run build"
+  $ ringbench gate ab --base v1.2.0 --head . -- engines --engines ./mine.ts --suite ycsb
+  $ ringbench gate ab --base main --metrics "p99 < 5 ms, opsPerSec" -- run experiment.yaml
+  $ ringbench gate ab --base . --head-env NODE_OPTIONS=--max-semi-space-size=64
+
+The command after -- runs in both versions, each time in a new process. Default:
+${DEFAULT_WORDS.join(" ")}.
+Its paths are relative to the version. A folder is measured as it is, a commit in a worktree.`;
+
+interface AbFlags extends RulesFlags, OutputFlags {
+  readonly base?: string;
+  readonly head: string;
+  readonly runs: string;
+  readonly together?: true;
+  readonly build?: string;
+  readonly baseEnv: string[];
+  readonly headEnv: string[];
+}
+
+export function abCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const command = new Command("ab")
+    .description("compare two versions, and confirm differences in a second round")
+    .argument("[command...]", "what is measured: engines or run, with their flags, behind --")
+    .option(
+      "--base <version>",
+      "old version: a folder, or a commit, branch or tag (default: where head left the " +
+        "default branch; on that branch, the last commit, or without changes the one before)",
+    )
+    .option("--head <version>", "new version", ".")
+    .option("--runs <n>", "maximum number of runs per version and round", "20")
+    .option("--together", "run both at the same time on one core, for noisy machines; Linux")
+    .option("--build <command>", "builds a version in its folder (default: npm ci, for a commit)")
+    .option("--base-env <name=value>", "for the processes of base; repeatable", collect, [])
+    .option("--head-env <name=value>", "for those of head; repeatable", collect, [])
+    .option("--save <file>", "save the command as an experiment file");
+  return addOutputs(addRules(command))
+    .addHelpText("after", EXAMPLE)
+    .action(async (given: string[], flags: AbFlags, command: Command) => {
+      const words = await measuredWords(context, given);
+      await saveCommand(context, command);
+      done(await compareVersions(context, words, flags));
+    });
+}
+
+async function compareVersions(
+  context: CliContext,
+  words: readonly string[],
+  flags: AbFlags,
+): Promise<Exit> {
+  checkOutputs(flags);
+  const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
+  const env = {
+    base: parseEnv("--base-env", flags.baseEnv),
+    head: parseEnv("--head-env", flags.headEnv),
+  };
+  const options = judgementOptions(flags);
+  const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
+  const judging = { ...options, rules };
+  const found = baseOf({ given: flags.base ?? "", head: flags.head, env: process.env });
+  if (found === undefined) {
+    context.warn("nothing to compare with: there is no commit before this one");
+    tellVerdict("new");
+    return Exit.ok;
+  }
+  const note = `base is ${found.version}, ${found.reason}`;
+  context.warn(note);
+  const interrupt = new Interrupt({ clock: context.clock, warn: context.warn });
+  const { signal } = interrupt;
+  const parent = path.resolve("results");
+  removeDeadWorktrees(parent);
+  const room = new DataDir(parent);
+  const open: Checkout[] = [];
+  const checkout = (side: Side, version: string): Checkout => {
+    const made = new Checkout({ given: version, side, parent: room.path, onStep: context.warn });
+    open.push(made);
+    return made;
+  };
+  try {
+    // Head is built before base is checked out below it, since its compiler could include base.
+    const head = checkout("head", flags.head);
+    await head.build(flags.build, signal);
+    const base = checkout("base", found.version);
+    const buildBase = () => base.build(flags.build, signal);
+    const dirs = { base: base.dir, head: head.dir, signal, buildBase };
+    const old = await wordsOfBase(words, dirs);
+    if (old !== words) context.warn("base lacks an engine that head has: it is new");
+    const measure = measureOf({ base, head }, { words, old, env, signal, ...flags });
+    const progress = new TrialProgress(context, maxRuns);
+    const judgement = await runTrial({
+      ...{ ...judging, maxRuns, ...(old !== words && { allowNew: true }) },
+      measure: (sides, round) => progress.around(round, () => measure(sides, round)),
+      onLook: (look) => progress.look(look),
+    });
+    if (judgement !== undefined) {
+      const noted = { ...judgement, notes: [note, ...judgement.notes] };
+      return tellJudgement(context, noted, flags, { base: found });
+    }
+    context.warn("interrupted: no verdict");
+    return Exit.interrupted;
+  } finally {
+    for (const each of open) each.close();
+    room.close();
+    interrupt.close();
+  }
+}
+
+interface Measuring {
+  readonly words: readonly string[];
+  /** Arguments of base: those engines that base has; undefined if it has none of them. */
+  readonly old: readonly string[] | undefined;
+  readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
+  readonly signal: AbortSignal;
+  readonly together?: true;
+}
+
+function measureOf(versions: Readonly<Record<Side, Checkout>>, measuring: Measuring): MeasurePair {
+  const { words, old, env, signal } = measuring;
+  const programs = [versions.base, versions.head].map(({ dir }) => programIn(dir));
+  const isOwn = programs.every((program) => program !== undefined);
+  const runOf = (side: Side) => {
+    const { dir } = versions[side];
+    const program = isOwn ? programIn(dir) : undefined;
+    return { dir, program, words, env: env[side], signal };
+  };
+  // If base has none of the engines, a second head runs instead, so that head's figures are taken
+  // under the same load as in later comparisons.
+  const base = old === undefined ? runOf("head") : { ...runOf("base"), words: old };
+  const sides = { base, head: runOf("head") };
+  const measure = measuring.together ? together(sides) : inTurn((side) => measureRun(sides[side]));
+  if (old !== undefined) return measure;
+  return async (order, round) => {
+    const pair = await measure(order, round);
+    return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
+  };
+}
+
+function parseEnv(flag: string, pairs: readonly string[]): Record<string, string> {
+  return Object.fromEntries(
+    pairs.map((pair) => {
+      const at = pair.indexOf("=");
+      if (at < 1) throw new UsageError(`${flag} "${pair}" is not NAME=VALUE`);
+      return [pair.slice(0, at), pair.slice(at + 1)];
+    }),
+  );
+}
+
+// Shows the progress of a trial: one line per pair of runs, and the changes seen at each look.
+
+class TrialProgress {
+  readonly #context: CliContext;
+  readonly #maxRuns: number;
+  #round: Look["round"] = 1;
+  /** Number of pairs of runs in this round. */
+  #pairs = 0;
+  #spentNs = 0;
+
+  /** @param maxRuns largest number of runs per version and round. */
+  constructor(context: CliContext, maxRuns: number) {
+    this.#context = context;
+    this.#maxRuns = maxRuns;
+  }
+
+  /** Runs a pair and reports it when done. */
+  async around<T>(round: Look["round"], run: () => Promise<T>): Promise<T> {
+    if (round !== this.#round) {
+      this.#round = round;
+      this.#pairs = this.#spentNs = 0;
+    }
+    const beganNs = this.#context.clock.now();
+    const result = await run();
+    this.#spentNs += this.#context.clock.now() - beganNs;
+    this.#pairs++;
+    this.#tell();
+    return result;
+  }
+
+  look({ runs, judgement }: Look): void {
+    const compared = judgement.metrics.filter(({ isNew }) => !isNew);
+    const changes = compared.map(({ name, ratio, verdict }) => {
+      if (ratio === undefined) return `${name} ${verdict}`;
+      const percent = (100 * (ratio - 1)).toFixed(1);
+      return `${name} ${ratio > 1 ? "+" : ""}${percent} %`;
+    });
+    const told = changes.length === 0 ? "all is new" : changes.join(", ");
+    this.#context.warn(`after ${runs} runs of each: ${told}`);
+  }
+
+  #tell(): void {
+    const pairs = this.#pairs;
+    const left = (this.#spentNs / pairs) * (this.#maxRuns - pairs);
+    const round = this.#round === 1 ? "" : "second round, ";
+    const most = left > 0 ? `, ${formatDuration(left / 1e6)} more at most` : "";
+    this.#context.warn(`${round}${pairs} of at most ${this.#maxRuns} runs of each${most}`);
+  }
+}

@@ -1,0 +1,252 @@
+// `ringbench gate calibrate`: measures the noise between runs, and which slowdown a gate detects.
+
+import { Command } from "commander";
+import { spread } from "../../../../reports/analysis/groups.ts";
+import { alignCells } from "../../../../reports/text/format.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { fewestRuns, findFamily, type GateRules, judge } from "../../../methods/gate/judge.ts";
+import {
+  formatFigure,
+  getMetric,
+  type MetricRuns,
+  mergeRuns,
+  type RunSet,
+} from "../../../methods/gate/run-set.ts";
+import { choose, type MetricPair } from "../../../methods/gate/selection.ts";
+import { measureRun, programIn } from "../../../methods/gate/versions.ts";
+import { parseCount } from "../../../spec/numbers.ts";
+import { Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import {
+  addRules,
+  DEFAULT_WORDS,
+  judgementOptions,
+  measuredWords,
+  type RulesFlags,
+  readRunSet,
+} from "./flags.ts";
+
+const RUN_COUNTS = [6, 10, 15, 20, 30];
+/** Fewer runs do not allow an estimate of the noise. */
+const RUNS_MIN = 8;
+
+const PAIRS = 200;
+const POWER = 0.95;
+/** Added noise, as a fraction of the noise between runs. */
+const SMOOTHING = 0.25;
+/** Upper limit of the search; larger changes are obvious without a gate. */
+const LARGEST = 4;
+const HALVINGS = 9;
+
+const EXAMPLE = `
+Examples:
+  $ ringbench gate calibrate
+  $ ringbench gate calibrate --runs 30 -- engines --engines lsm --suite ycsb --benchmarks workloada
+  $ ringbench gate calibrate --result base.json
+
+The table has the smallest slowdown that gate compare finds in 19 of 20 cases, by runs per version.
+\`ringbench doctor\` finds sources of noise. Default command: ${DEFAULT_WORDS.join(" ")}.`;
+
+interface CalibrateFlags extends RulesFlags {
+  readonly runs: string;
+  readonly result?: string;
+  readonly json?: true;
+}
+
+export function calibrateCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const command = new Command("calibrate")
+    .description("find the smallest change that can be detected on this machine")
+    .argument("[command...]", "what is measured: engines or run, with their flags, behind --")
+    .option("--runs <n>", "each in a process of its own", "20")
+    .option("--result <file>", "take the runs of this result, and measure nothing");
+  return addRules(command)
+    .option("--json", "one JSON document on standard output")
+    .addHelpText("after", EXAMPLE)
+    .action(async (words: string[], flags: CalibrateFlags) => {
+      const set = await runsOf(context, words, flags);
+      if (set === undefined) {
+        context.warn("interrupted: too few runs for an answer");
+        done(Exit.interrupted);
+        return;
+      }
+      const { rules, wanted } = judgementOptions(flags);
+      const { pairs, notes } = choose(set, set, wanted);
+      for (const note of notes) context.warn(note);
+      const metrics = pairs.map(({ base }) => base);
+      const zero = metrics.find(({ values }) => values.some((value) => value <= 0));
+      if (zero !== undefined) {
+        context.warn(`${zero.name} is 0 in some runs, so it has no relative noise: leave it out`);
+        done(Exit.cannotTell);
+        return;
+      }
+      const fewest = Math.min(...metrics.map(({ values }) => values.length));
+      if (metrics.length === 0 || fewest < RUNS_MIN) {
+        context.warn(
+          `${metrics.length === 0 ? 0 : fewest} runs are too few: take ${RUNS_MIN} or more`,
+        );
+        done(Exit.cannotTell);
+        return;
+      }
+      const compared = pairs.map(({ isLimitOnly: _, ...pair }) => pair);
+      const alpha = rules.alpha / findFamily(compared[0]!, compared).length;
+      const counts = RUN_COUNTS.filter((runs) => runs >= fewestRuns(alpha));
+      const found = calibrate(compared, counts, rules, new Random(1));
+      context.out(
+        flags.json === true ? `${JSON.stringify(documentOf(found))}\n` : textOf(found, counts),
+      );
+    });
+}
+
+async function runsOf(
+  context: CliContext,
+  words: readonly string[],
+  flags: CalibrateFlags,
+): Promise<RunSet | undefined> {
+  if (flags.result !== undefined) {
+    if (words.length > 0) throw new UsageError("--result has its runs: leave the command out");
+    return readRunSet(flags.result);
+  }
+  const command = await measuredWords(context, words);
+  const count = parseCount("--runs", flags.runs, { min: RUNS_MIN, max: 10_000 });
+  const interrupt = new Interrupt({ clock: context.clock, warn: context.warn });
+  const sets: RunSet[] = [];
+  try {
+    while (sets.length < count) {
+      const { signal } = interrupt;
+      const dir = process.cwd();
+      const program = programIn(dir);
+      const set = await measureRun({ dir, program, words: command, env: {}, signal });
+      if (set === undefined) break;
+      sets.push(set);
+      if (sets.length % 5 === 0) context.warn(`${sets.length} of ${count} runs`);
+    }
+  } finally {
+    interrupt.close();
+  }
+  return sets.length < RUNS_MIN ? undefined : mergeRuns(sets);
+}
+
+function documentOf(found: readonly Calibration[]) {
+  return {
+    metrics: found.map(({ metric, variation, smallest }) => ({
+      name: metric.name,
+      runs: metric.values.length,
+      variationPercent: percent(variation),
+      smallestSlowdownPercent: Object.fromEntries(
+        [...smallest].map(([runs, slowdown]) => [
+          runs,
+          slowdown === undefined ? null : percent(slowdown),
+        ]),
+      ),
+    })),
+  };
+}
+
+function textOf(found: readonly Calibration[], counts: readonly number[]): string {
+  const head = ["metric", "median", "variation", ...counts.map((runs) => `${runs} runs`)];
+  const lines = found.map(({ metric, variation, smallest }) => [
+    metric.name,
+    formatFigure(metric.unit, spread(metric.values)?.median),
+    `${percent(variation)} %`,
+    ...counts.map((runs) => {
+      const slowdown = smallest.get(runs);
+      return slowdown === undefined ? ">300 %" : `${percent(slowdown)} %`;
+    }),
+  ]);
+  return `${alignCells([head, ...lines]).join("\n")}\n`;
+}
+
+function percent(fraction: number): number {
+  return Number((100 * fraction).toFixed(1));
+}
+
+interface Calibration {
+  readonly metric: MetricRuns;
+  /** Standard deviation between runs / their mean. */
+  readonly variation: number;
+  /** Smallest detected slowdown by runs per side, 0.1 for 10 %; undefined above 300 %. */
+  readonly smallest: ReadonlyMap<number, number | undefined>;
+}
+
+/**
+ * Estimates the sensitivity of a gate on this machine from runs of one version.
+ *
+ * Steps, for each metric and number of runs:
+ *  1. Draw two sets from the runs, with replacement and a little noise, as runs never repeat
+ *     exactly (a smoothed bootstrap; Silverman, 1986).
+ *  2. Slow one of them down, and judge.
+ *  3. The result is the smallest slowdown found in 19 of 20 such pairs. A binary search uses the
+ *     same draws at each step, which makes the detection rate monotonic.
+ *
+ * @param metrics of one version, at least 2 runs each; judged together, as a gate does
+ * @param runCounts numbers of runs per side
+ */
+function calibrate(
+  metrics: readonly MetricPair[],
+  runCounts: readonly number[],
+  rules: GateRules,
+  random: Random,
+): Calibration[] {
+  return metrics.map((each) => {
+    const metric = each.base;
+    const familySize = findFamily(each, metrics).length;
+    const stream = random.split(metric.name);
+    const smallest = runCounts.map((runs) => {
+      const pairs = drawPairs(metric, runs, stream);
+      return [runs, smallestFound(metric, pairs, familySize, rules)] as const;
+    });
+    return { metric, variation: variationOf(metric.values), smallest: new Map(smallest) };
+  });
+}
+
+type Pair = readonly [base: readonly number[], head: readonly number[]];
+
+/** Implements step 1. */
+function drawPairs({ values }: MetricRuns, runs: number, random: Random): Pair[] {
+  const spread = SMOOTHING * variationOf(values);
+  const draw = () =>
+    Array.from({ length: runs }, () => {
+      const value = values[Math.floor(random.nextDouble() * values.length)]!;
+      return value * Math.exp(spread * (2 * random.nextDouble() - 1) * Math.sqrt(3));
+    });
+  return Array.from({ length: PAIRS }, () => [draw(), draw()] as const);
+}
+
+/** Implements steps 2 and 3. */
+function smallestFound(
+  metric: MetricRuns,
+  pairs: readonly Pair[],
+  metrics: number,
+  rules: GateRules,
+): number | undefined {
+  // The other metrics of the gate do not change, and only consume their part of the allowed error.
+  const alpha = rules.alpha / metrics;
+  const isReliable = (factor: number): boolean => {
+    const slower = getMetric(metric).better === "higher" ? 1 / factor : factor;
+    const found = pairs.filter(([base, head]) => {
+      const after = head.map((value) => value * slower);
+      const pair: MetricPair = {
+        name: metric.name,
+        base: { ...metric, values: base },
+        head: { ...metric, values: after },
+      };
+      return judge([pair], { ...rules, alpha })[0]!.verdict === "regressed";
+    });
+    return found.length >= POWER * pairs.length;
+  };
+  if (!isReliable(LARGEST)) return undefined;
+  let [low, high] = [0, Math.log(LARGEST)];
+  for (let step = 0; step < HALVINGS; step++) {
+    const middle = (low + high) / 2;
+    if (isReliable(Math.exp(middle))) high = middle;
+    else low = middle;
+  }
+  return Math.exp(high) - 1;
+}
+
+function variationOf(values: readonly number[]): number {
+  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
+  const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
+  return Math.sqrt(squares / (values.length - 1)) / mean;
+}

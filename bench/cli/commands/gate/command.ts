@@ -1,0 +1,76 @@
+// `ringbench gate`: decides in CI whether performance has regressed.
+
+import { Command } from "commander";
+import { judgeSets } from "../../../methods/gate/judge.ts";
+import { baselineText, mergeRuns } from "../../../methods/gate/run-set.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { abCommand } from "./ab.ts";
+import { calibrateCommand } from "./calibrate.ts";
+import {
+  addOutputs,
+  addRules,
+  checkOutputs,
+  judgementOptions,
+  type OutputFlags,
+  type RulesFlags,
+  readRunSet,
+  tellJudgement,
+} from "./flags.ts";
+import { gateHistoryCommand } from "./history.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench engines --engines lsm --benchmarks readrandom --repeat 10 --json > base.json
+  $ ringbench gate compare base.json head.json
+  $ ringbench gate compare base.json head.json --metrics "p99 < 5 ms, opsPerSec within 3 %"
+  $ ringbench gate compare base.json head.json --metrics "memory within 20 %, errors = 0"
+  $ ringbench gate ab --base main --head . -- engines --engines lsm --benchmarks readrandom
+  $ ringbench gate baseline base.json > baseline.json
+
+Verdicts: regressed (exit 1), improved and unchanged (0), insufficient (2: more runs are needed).
+Method, error rates, and use in CI: docs/gate.md.`;
+
+const ONE_PROCESS =
+  "runs within one process are not independent: gate ab, with a process for each, errs less often";
+
+export function gateVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  const verb = new Command("gate").helpCommand(false).addHelpText("after", EXAMPLE);
+  verb.addCommand(compareCommand(context, done));
+  verb.addCommand(abCommand(context, done));
+  verb.addCommand(calibrateCommand(context, done));
+  verb.addCommand(gateHistoryCommand(context, done));
+  verb.addCommand(baselineCommand(context));
+  return verb;
+}
+
+function compareCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const command = new Command("compare")
+    .description("compare two sets of runs: results of engines or run, or baselines")
+    .argument("<base>", "old version: a result.json, its folder, or a baseline")
+    .argument("[head]", "new version; without it only the limits of --metrics are checked");
+  return addOutputs(addRules(command)).action(
+    (base: string, head: string | undefined, flags: RulesFlags & OutputFlags) => {
+      checkOutputs(flags);
+      const options = judgementOptions(flags);
+      if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
+        throw new UsageError('compare needs <head>, or limits alone: --metrics "p99 < 5 ms"');
+      }
+      const before = readRunSet(base);
+      const after = head === undefined ? before : readRunSet(head);
+      const judgement = judgeSets(before, after, options);
+      const notes = [...judgement.notes, ONE_PROCESS];
+      done(tellJudgement(context, { ...judgement, notes }, flags));
+    },
+  );
+}
+
+function baselineCommand(context: CliContext): Command {
+  return new Command("baseline")
+    .description("print a baseline of results, small enough to commit")
+    .argument("<result...>", "a result.json, or its folder; of several, each is one run")
+    .action((given: string[]) => {
+      const sets = given.map(readRunSet);
+      context.out(baselineText(sets.length === 1 ? sets[0]! : mergeRuns(sets)));
+    });
+}

@@ -1,0 +1,252 @@
+// `ringbench gate history`: finds the commits at which performance changed.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Command } from "commander";
+import { saveFile } from "../../../../engines/storage/save-file.ts";
+import { trendHtml } from "../../../../reports/index.ts";
+import {
+  analyzeSeries,
+  CHANGE_POINT_DEFAULTS,
+  type ChangePointSettings,
+} from "../../../measure/change-points.ts";
+import { GateError } from "../../../methods/gate/gate-error.ts";
+import { addToHistory, readHistory } from "../../../methods/gate/run-history.ts";
+import { isSpeed, type RunSet, type Wanted } from "../../../methods/gate/run-set.ts";
+import {
+  figureTrendOf,
+  headline,
+  overallOf,
+  type Trend,
+  trendDocument,
+  trendsOf,
+  trendText,
+} from "../../../methods/gate/trend.ts";
+import { parseCount, parseNumber } from "../../../spec/numbers.ts";
+import { checkFolder } from "../../../system/folders.ts";
+import { readInput } from "../../../system/input-file.ts";
+import { Exit, parseList, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { parseMetrics, readRunSet } from "./flags.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench gate history --db runs.sqlite --add result.json
+  $ ringbench gate history --db runs.sqlite
+  $ ringbench gate history --db runs.sqlite --metrics "readrandom p99" --out trends/
+  $ ringbench gate history --series values.json --p 0.01 --min-magnitude 0.1 --json
+
+Exit 1: the latest change is a regression, and recent; 2: too few results.
+Method, error rates, and use in CI: docs/gate-history.md.`;
+
+interface HistoryFlags extends ChangeFlags {
+  readonly db?: string;
+  readonly add?: readonly string[];
+  readonly series?: string;
+  readonly commit?: string;
+  readonly metrics?: string;
+  readonly recent?: string;
+  readonly out?: string;
+  readonly json?: true;
+}
+
+export function gateHistoryCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const command = new Command("history")
+    .description("find the commits at which performance changed")
+    .option("--db <file>", "the history, an SQLite file; created by --add")
+    .option("--add <result...>", "add results: each a result.json, or its folder")
+    .option("--commit <id>", "commit of the added results (default: as they say)")
+    .option(
+      "--metrics <metric,...>",
+      "which metrics (default: the first of each store and benchmark, and settledOpsPerSec)",
+    )
+    .option("--recent <results>", "results in which a regression counts as recent (default: 10)")
+    .option("--out <dir>", "write trends.html there: a chart for each metric, by commit")
+    .option("--series <file>", "instead of a history: a JSON array of numbers, oldest first");
+  return addChangeFlags(command)
+    .option("--json", "one JSON document on standard output")
+    .addHelpText("after", EXAMPLE)
+    .action((flags: HistoryFlags) => {
+      const { db, add, series } = flags;
+      if ((series === undefined) === (db === undefined)) {
+        throw new UsageError("history needs --db FILE, or --series FILE, and not both");
+      }
+      if (series !== undefined) {
+        refuse(flags, ["add", "commit", "metrics", "recent", "out"], "with --series");
+        tellSeries(context, series, flags);
+      } else if (add !== undefined) {
+        refuse(flags, ["metrics", "recent", "out"], "with --add: ask in a call of its own");
+        addResults(context, db!, add, flags);
+      } else {
+        refuse(flags, ["commit"], "without --add");
+        done(tellHistory(context, db!, flags));
+      }
+    });
+}
+
+/** Throws UsageError for a flag that would have no effect. */
+function refuse(flags: HistoryFlags, names: readonly (keyof HistoryFlags)[], where: string): void {
+  const idle = names.find((name) => flags[name] !== undefined);
+  if (idle !== undefined) throw new UsageError(`--${idle} has no effect ${where}`);
+}
+
+function addResults(
+  context: CliContext,
+  db: string,
+  results: readonly string[],
+  { commit, json }: HistoryFlags,
+): void {
+  const sets = results.map((given) => {
+    const set = readRunSet(given);
+    checkRuns(given, set);
+    return commit === undefined ? set : { ...set, commit };
+  });
+  const added = addToHistory(db, sets);
+  const known = sets.length - added;
+  const told = known === 0 ? "" : `, ${known} there already`;
+  context.out(json ? `${JSON.stringify({ added, known })}\n` : `added ${added}${told}\n`);
+}
+
+/** Throws GateError for a result without usable runs. */
+function checkRuns(given: string, { metrics, leftOut }: RunSet): void {
+  // Errors are also counted in runs whose speed is unusable.
+  const usable = leftOut.length === 0 ? metrics : metrics.filter(({ figure }) => isSpeed(figure));
+  if (usable.some(({ values }) => values.length > 0)) return;
+  const [reason = "it has none"] = leftOut;
+  const what = `no run of ${given} counts (${reason}), and nothing was added`;
+  throw new GateError("GATE_INCOMPARABLE", `${what}: measure it again`);
+}
+
+function tellHistory(context: CliContext, db: string, flags: HistoryFlags): Exit {
+  checkFolder("--out", flags.out);
+  const trends = readTrends(db, flags);
+  if (flags.out !== undefined) {
+    fs.mkdirSync(flags.out, { recursive: true });
+    const page = trendHtml(headline(trends), trends.map(figureTrendOf));
+    saveFile(path.join(flags.out, "trends.html"), page);
+  }
+  context.out(flags.json ? `${JSON.stringify(trendDocument(trends))}\n` : trendText(trends));
+  const verdict = overallOf(trends);
+  if (verdict === "insufficient") return Exit.cannotTell;
+  return verdict === "regressed" ? Exit.bad : Exit.ok;
+}
+
+function readTrends(db: string, flags: HistoryFlags): Trend[] {
+  const settings = settingsOf(flags);
+  const recent = parseCount("--recent", flags.recent ?? "10", { min: 1 });
+  const wanted = flags.metrics === undefined ? undefined : wantedOf(flags.metrics);
+  if (!fs.existsSync(db)) {
+    throw new UsageError(`there is no ${db}: begin it with --db ${db} --add result.json`);
+  }
+  return trendsOf(readHistory(db), { settings, recent, ...(wanted && { wanted }) });
+}
+
+function wantedOf(list: string): Wanted[] {
+  const wanted = parseMetrics(parseList("--metrics", list), "--metrics");
+  const limited = wanted.find(({ limit, minChange }) => (limit ?? minChange) !== undefined);
+  if (limited === undefined) return wanted;
+  const cure = "a history takes names alone, and --min-magnitude for all";
+  throw new UsageError(`--metrics "${limited.text}" has a limit: ${cure}`);
+}
+
+/** Larger values would overflow when squared. */
+const VALUE_MAX = 1e100;
+
+interface ChangeFlags {
+  readonly window: string;
+  readonly p?: string;
+  readonly minMagnitude?: string;
+  readonly minSegment?: string;
+  readonly otava?: true;
+}
+
+interface SeriesFlags extends ChangeFlags {
+  readonly json?: true;
+}
+
+function addChangeFlags(command: Command): Command {
+  return command
+    .option(
+      "--window <values>",
+      "number of values in the first pass",
+      `${CHANGE_POINT_DEFAULTS.windowLength}`,
+    )
+    .option("--p <p>", "maximum probability of a change by chance (default: 0.0001)")
+    .option("--min-magnitude <part>", "smaller changes do not count (default: 0.05)")
+    .option("--min-segment <values>", "minimum number of values between changes (default: 3)")
+    .option("--otava", "find the same change points as Apache Otava 0.8");
+}
+
+function settingsOf(flags: ChangeFlags): ChangePointSettings {
+  const likeOtava = flags.otava === true;
+  if (likeOtava && flags.minSegment !== undefined) {
+    throw new UsageError(
+      "--min-segment has no effect with --otava, which takes levels of any length",
+    );
+  }
+  const usual = CHANGE_POINT_DEFAULTS;
+  const defaults = likeOtava
+    ? { p: "0.001", minMagnitude: "0", minSegment: "1" }
+    : {
+        p: `${usual.maxP}`,
+        minMagnitude: `${usual.minMagnitude}`,
+        minSegment: `${usual.minSegment}`,
+      };
+  const { p, minMagnitude, minSegment } = { ...defaults, ...flags };
+  return {
+    windowLength: parseCount("--window", flags.window, { min: 2, max: 10_000 }),
+    maxP: parseNumber("--p", p, { min: 1e-12, max: 0.5 }),
+    minMagnitude: parseNumber("--min-magnitude", minMagnitude, { min: 0 }),
+    minSegment: parseCount("--min-segment", minSegment, { min: 1 }),
+    likeOtava,
+  };
+}
+
+function tellSeries(context: CliContext, file: string, flags: SeriesFlags): void {
+  const settings = settingsOf(flags);
+  const values = readSeries(file);
+  const least = Math.max(3, 2 * settings.minSegment);
+  if (values.length < least) {
+    context.warn(`too few values for a change, ${values.length}: it takes ${least} or more`);
+  }
+  const { points: changes, outliers } = analyzeSeries(values, settings);
+  if (outliers.length > 0) {
+    const list = outliers.map((index) => `index ${index} (${values[index]})`).join(", ");
+    context.warn(`left out as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`);
+  }
+  const changePoints = changes.map(({ index }) => index);
+  if (flags.json) {
+    context.out(`${JSON.stringify({ changePoints })}\n`);
+    return;
+  }
+  const lines = changes.map(({ index, meanBefore, meanAfter, p }) => {
+    const [before, after] = [meanBefore, meanAfter].map((mean) => Number(mean.toPrecision(4)));
+    return `at index ${index}: from ${before} to ${after}, p ${Number(p.toPrecision(2))}\n`;
+  });
+  context.out(lines.length === 0 ? "no change\n" : lines.join(""));
+}
+
+function readSeries(file: string): number[] {
+  const text = readInput(file);
+  const wanted = "--series takes a JSON array of numbers, as [1.02, 0.98, 1.01]";
+  let values: unknown;
+  try {
+    values = JSON.parse(text);
+  } catch {
+    const what = text.trim() === "" ? "is empty" : "is no JSON";
+    const cure = /\b(NaN|Infinity)\b/.test(text) ? "; leave out what is not a number" : "";
+    throw new UsageError(`${file} ${what}: ${wanted}${cure}`);
+  }
+  if (!Array.isArray(values)) throw new UsageError(`${file} holds no array: ${wanted}`);
+  const wrong = values.findIndex((value) => {
+    return typeof value !== "number" || Math.abs(value) > VALUE_MAX;
+  });
+  if (wrong === -1) return values as number[];
+  const value = values[wrong];
+  const told =
+    typeof value === "number"
+      ? `a number above ${VALUE_MAX}`
+      : `${JSON.stringify(value).slice(0, 40)}, which is not a number,`;
+  const what = `${file} has ${told} at index ${wrong}`;
+  throw new UsageError(`${what}: leave it out, or put the value that was measured`);
+}

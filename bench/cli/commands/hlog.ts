@@ -1,0 +1,129 @@
+// `ringbench hlog FILE`: prints the figures of an HdrHistogram interval log.
+
+import { Command } from "commander";
+import { HistogramError } from "../../../reports/hdr/errors.ts";
+import type { LogFilter } from "../../../reports/hdr/interval-log.ts";
+import { type LogSummary, summarizeLog } from "../../../reports/hdr/log-summary.ts";
+import { parseTimeIn } from "../../spec/numbers.ts";
+import { readInput } from "../../system/input-file.ts";
+import { type Exit, oneOf, UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+
+/** Values of `--unit`, with their names in ringbench's own logs. */
+const UNITS = { ns: "nanoseconds", us: "microseconds", ms: "milliseconds" } as const;
+type Unit = keyof typeof UNITS;
+
+const EXAMPLE = `
+Examples:
+  $ ringbench hlog results/latest/histograms/hashlog-readrandom-run1.hlog
+  $ ringbench hlog pauses.hlog --from 5 --to 20 --json
+  $ ringbench hlog READ.hdr --unit us`;
+
+interface HlogFlags {
+  readonly from?: string;
+  readonly to?: string;
+  readonly tag?: string;
+  readonly unit?: string;
+  readonly json?: true;
+}
+
+export function hlogVerb(context: CliContext, _done: (exit: Exit) => void): Command {
+  return new Command("hlog")
+    .argument("<file>", "the log")
+    .option(
+      "--from <seconds>",
+      "only intervals that start so long after the log's StartTime, or later",
+    )
+    .option("--to <seconds>", "only intervals that start so long after it, or earlier")
+    .option("--tag <tag>", "only the intervals with this tag")
+    .option("--unit <ns|us|ms>", "unit of the values, which most logs lack")
+    .option("--json", "one JSON document on standard output")
+    .addHelpText("after", EXAMPLE)
+    .action((file: string, flags: HlogFlags) => {
+      const unit = unitOf(flags);
+      const read = summaryOf(file, {
+        ...(flags.from === undefined ? {} : { fromSeconds: secondsOf("--from", flags.from) }),
+        ...(flags.to === undefined ? {} : { toSeconds: secondsOf("--to", flags.to) }),
+        ...(flags.tag === undefined ? {} : { tag: flags.tag }),
+      });
+      const summary = { ...read, unit: unit ?? read.unit };
+      if (read.unit !== null && summary.unit !== read.unit) {
+        const cure = "leave --unit out";
+        throw new UsageError(`${file} says that its values are in ${read.unit}: ${cure}`);
+      }
+      if (read.beforeStart !== undefined) context.warn(beforeStartLine(read.beforeStart));
+      if (summary.intervals === 0) context.warn("no interval of the log matches");
+      context.out(flags.json ? `${JSON.stringify(summary)}\n` : textOf(summary));
+    });
+}
+
+function unitOf({ unit }: HlogFlags): string | undefined {
+  return unit === undefined ? undefined : UNITS[oneOf("unit", unit, Object.keys(UNITS) as Unit[])];
+}
+
+function beforeStartLine(count: number): string {
+  const what = count === 1 ? "1 interval" : `${count} intervals`;
+  return `${what} began before the log's start time and ${count === 1 ? "is" : "are"} left out`;
+}
+
+function secondsOf(flag: string, text: string): number {
+  return parseTimeIn("s", flag, text, { min: 0 });
+}
+
+/** Texts with percentiles that are mistaken for an interval log, and how to get a log instead. */
+const PERCENTILE_TEXTS = [
+  {
+    // The header, a row and the footer of HdrHistogram's outputPercentileDistribution, also as CSV.
+    pattern:
+      /\bValue\W+Percentile\W+TotalCount|^ *[\d.]+[ ,]+0\.0+[ ,]+\d+[ ,]+1\.00\s*$|^#\[Mean +=/m,
+    name: "HdrHistogram's percentile distribution (.hgrm), as wrk2 prints it",
+    fix: "give the log of a HistogramLogWriter (.hlog), or read the percentiles in the file itself",
+  },
+  {
+    pattern: /^\[[\w-]+\], \w*PercentileLatency/m,
+    name: "YCSB's summary of percentiles",
+    fix: "run YCSB with -p hdrhistogram.fileoutput=true, and give one of its .hdr files",
+  },
+  {
+    pattern: /^\s*Latency Distribution\b|^Percentiles: P50:/m,
+    name: "a table of percentiles, as wrk and db_bench print it",
+    fix: "read the percentiles in the file itself",
+  },
+] as const;
+
+/** Adds the file name to a HistogramError, and names the format if it is a known other one. */
+function summaryOf(file: string, filter: LogFilter): LogSummary {
+  const text = readInput(file);
+  try {
+    return summarizeLog(text, filter);
+  } catch (error) {
+    if (!(error instanceof HistogramError)) throw error;
+    const other = PERCENTILE_TEXTS.find(({ pattern }) => pattern.test(text));
+    const problem = other && `it is not an interval log but ${other.name}; ${other.fix}`;
+    throw new HistogramError(error.code, `${file}: ${problem ?? error.message}`, { cause: error });
+  }
+}
+
+function textOf(summary: LogSummary): string {
+  const start = new Date(summary.startTimeSeconds * 1000).toISOString();
+  const lines = [
+    `start      ${summary.startTimeSeconds} (${start})`,
+    `unit       ${summary.unit ?? "not in the log: name it with --unit; YCSB writes us"}`,
+    `intervals  ${summary.intervals}`,
+    `count      ${summary.totalCount}`,
+    `mean       ${summary.mean}`,
+    `p50        ${summary.p50}`,
+    `p99        ${summary.p99}`,
+    `p99.9      ${summary.p999}`,
+    `max        ${summary.max}`,
+  ];
+  if (summary.tags.length > 1) {
+    for (const tag of summary.tags) {
+      lines.push(
+        `tag ${tag.tag ?? "(none)"}: intervals ${tag.intervals}, count ${tag.totalCount}, ` +
+          `p50 ${tag.p50}, p99 ${tag.p99}, max ${tag.max}`,
+      );
+    }
+  }
+  return `${lines.join("\n")}\n`;
+}

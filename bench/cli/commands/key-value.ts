@@ -1,0 +1,176 @@
+// `ringbench get|put|delete|scan`: sends single requests to a real cluster.
+
+import { Command } from "commander";
+import type { ClusterClient, GetResult } from "../../../cluster/client.ts";
+import { type Consistency, LEVELS, toReadable } from "../../../cluster/replication/consistency.ts";
+import {
+  decodeContext,
+  encodeContext,
+  formatContext,
+  parseContext,
+} from "../../../cluster/versioning/codec.ts";
+import type { AnsweredBy } from "../../../cluster/wire/message.ts";
+import { parseCount } from "../../spec/numbers.ts";
+import { Exit, oneOf, UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+import { type AddressFlags, addClusterAddress } from "../flags/cluster-address.ts";
+import { connectTo } from "../flags/cluster-connection.ts";
+
+interface RequestFlags extends AddressFlags {
+  readonly consistency?: string;
+  readonly keyspace?: string;
+  readonly context?: string;
+  readonly blind?: true;
+  readonly from?: string;
+  readonly to?: string;
+  readonly limit?: string;
+  readonly json?: true;
+}
+
+/** The client and settings of a request. */
+interface Asked {
+  readonly client: ClusterClient;
+  readonly keyspace: string;
+  readonly options: { readonly consistency?: Consistency };
+  readonly isLinearizable: boolean;
+}
+
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+
+export function getVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  const command = new Command("get").argument("<key>", "as text");
+  return withFlags(command).action(async (key: string, flags: RequestFlags) => {
+    const result = await withClient(context, flags, ({ client, keyspace, options }) =>
+      client.get(keyspace, encode(key), options),
+    );
+    print(context, key, result, flags);
+    if (result.values.length > 0) return;
+    context.warn(`the key ${JSON.stringify(key)} does not exist`);
+    done(Exit.bad);
+  });
+}
+
+export function putVerb(context: CliContext): Command {
+  const command = new Command("put")
+    .argument("<key>", "as text")
+    .argument("<value>", "as text")
+    .option(
+      "--context <text>",
+      "context of an earlier read, as printed by --json; its values are replaced",
+    )
+    .option("--blind", "replace nothing: the value becomes a sibling of existing ones");
+  return withFlags(command).action((key: string, value: string, flags: RequestFlags) =>
+    write(context, key, flags, (asked, seen) =>
+      asked.client.put(asked.keyspace, encode(key), encode(value), { ...asked.options, ...seen }),
+    ),
+  );
+}
+
+export function deleteVerb(context: CliContext): Command {
+  const command = new Command("delete")
+    .argument("<key>", "as text")
+    .option(
+      "--context <text>",
+      "context of an earlier read, as printed by --json; its values are deleted",
+    );
+  return withFlags(command).action((key: string, flags: RequestFlags) =>
+    write(context, key, flags, (asked, seen) =>
+      asked.client.delete(asked.keyspace, encode(key), { ...asked.options, ...seen, blind: true }),
+    ),
+  );
+}
+
+export function scanVerb(context: CliContext): Command {
+  const command = new Command("scan")
+    .option("--from <key>", "the first key (default: of all)")
+    .option("--to <key>", "the end, which is excluded (default: none)")
+    .option("--limit <n>", "maximum number of keys", "100");
+  return withFlags(command).action((flags: RequestFlags) =>
+    withClient(context, flags, async ({ client, keyspace, options }) => {
+      let left = parseCount("--limit", flags.limit!, { min: 1 });
+      const { from = "", to } = flags;
+      const range = { from: encode(from), ...(to === undefined ? {} : { to: encode(to) }) };
+      for await (const page of client.scan(keyspace, range, options)) {
+        for (const { key, values } of page.entries.slice(0, left)) {
+          const entry = { key: decode(key), values: values.map(decode) };
+          const text = `${entry.key}\t${entry.values.join("\t")}`;
+          context.out(`${flags.json ? JSON.stringify(entry) : text}\n`);
+        }
+        left -= page.entries.length;
+        if (left <= 0) return;
+      }
+    }),
+  );
+}
+
+function withFlags(command: Command): Command {
+  return addClusterAddress(command)
+    .option("--consistency <level>", `${LEVELS.join(", ")} (default: QUORUM)`)
+    .option("--keyspace <name>", "needed if there are several")
+    .option("--json", "{key, values, context, answeredBy}");
+}
+
+/** Writes with the current context of the key, unless a flag says otherwise. */
+async function write(
+  context: CliContext,
+  key: string,
+  flags: RequestFlags,
+  run: (
+    asked: Asked,
+    seen: { readonly context?: Uint8Array },
+  ) => Promise<{ readonly answeredBy: AnsweredBy }>,
+): Promise<void> {
+  if (flags.context !== undefined && flags.blind) {
+    throw new UsageError("--context and --blind contradict each other: give one of them");
+  }
+  await withClient(context, flags, async (asked) => {
+    const { client, keyspace, options, isLinearizable } = asked;
+    const isRead = flags.context === undefined && !flags.blind && !isLinearizable;
+    const { consistency } = options;
+    const reading = consistency === undefined ? {} : { consistency: toReadable(consistency) };
+    const seen = isRead
+      ? (await client.get(keyspace, encode(key), reading)).context
+      : flags.context && encodeContext(parseContext(flags.context));
+    const { answeredBy } = await run(asked, seen ? { context: seen } : {});
+    if (!flags.json) return;
+    const { values, context: now } = await client.get(keyspace, encode(key), reading);
+    print(context, key, { values, context: now, answeredBy }, flags);
+  });
+}
+
+async function withClient<T>(
+  context: CliContext,
+  flags: RequestFlags,
+  run: (asked: Asked) => Promise<T>,
+): Promise<T> {
+  const connection = await connectTo(context, flags);
+  try {
+    const { client, keyspaces } = connection;
+    const names = keyspaces.map((each) => each.name);
+    const keyspace = oneOf("keyspace", flags.keyspace ?? names[0]!, names);
+    const { conflicts } = keyspaces.find((each) => each.name === keyspace)!;
+    const isLinearizable = conflicts === "linearizable";
+    const { consistency } = flags;
+    const options =
+      consistency === undefined
+        ? {}
+        : { consistency: { level: oneOf("level", consistency.toUpperCase(), LEVELS) } };
+    return await run({ client, keyspace, options, isLinearizable });
+  } finally {
+    connection.close();
+  }
+}
+
+function print(
+  { out }: CliContext,
+  key: string,
+  { values, context, answeredBy }: Pick<GetResult, "values" | "context" | "answeredBy">,
+  { json }: RequestFlags,
+): void {
+  const texts = values.map(decode);
+  if (json) {
+    const seen = context === undefined ? null : formatContext(decodeContext(context));
+    out(`${JSON.stringify({ key, values: texts, context: seen, answeredBy })}\n`);
+  } else if (texts.length > 0) out(`${texts.join("\n")}\n`);
+}

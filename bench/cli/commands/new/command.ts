@@ -1,0 +1,127 @@
+// `ringbench new`: writes a starter project.
+//
+//  1. Plan the files (new-engine.ts, new-gate.ts), and refuse if any of them exists.
+//  2. Pack ringbench for the project (new-tarball.ts).
+//  3. Write all files, or none.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Command } from "commander";
+import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
+import { shellWord } from "../../../../reports/text/format.ts";
+import { makeFolders, removeFolders } from "../../../system/data-dir.ts";
+import { checkFolder } from "../../../system/folders.ts";
+import { ringbenchVersion } from "../../../system/package-info.ts";
+import { oneOf, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { engineStarter } from "./engine.ts";
+import { type GateStarterFlags, gateStarter } from "./gate.ts";
+import { fileList, MODULE_TYPES, type ModuleType, type Starter } from "./starter.ts";
+import { packRingbench, type Tarball } from "./tarball.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench new engine mine
+  $ ringbench new engine mine --type commonjs
+  $ ringbench new gate . --engine dist/mine.js
+
+No existing file is changed. The files, and what to do next: docs/starting-a-project.md.`;
+
+const FROM = "tarball or address of the ringbench to pin (default: the one that runs)";
+
+interface NewFlags {
+  readonly type?: string;
+  readonly from?: string;
+}
+
+export function newVerb(context: CliContext): Command {
+  const engine = new Command("engine")
+    .description("a project with an engine, its conformance test, a benchmark and CI")
+    .argument("<dir>", "folder of the project; the engine is named after it")
+    .option("--type <type>", "module, or commonjs, which tsc compiles (default: module)")
+    .action((dir: string, flags: NewFlags) => {
+      const type = typeOf(flags) ?? "module";
+      create(context, dir, flags, (tarball) => engineStarter(dir, type, tarball));
+    });
+  const gate = new Command("gate")
+    .description("a performance gate for an existing repository")
+    .argument("<dir>", "top folder of the repository")
+    .option("--engine <file>", "its engine module, from that folder (default: write an adapter)")
+    .option("--build <command>", "builds a version (default: what its package.json needs)")
+    .option("--type <type>", "of the adapter: module or commonjs (default: as the repository)")
+    .action((dir: string, flags: NewFlags & Omit<GateStarterFlags, "type">) => {
+      const asked = { ...flags, type: typeOf(flags) };
+      create(context, dir, flags, (tarball) => gateStarter(dir, asked, tarball));
+    });
+  const verb = new Command("new").helpCommand(false).addHelpText("after", EXAMPLE);
+  for (const command of [engine, gate]) {
+    verb.addCommand(command.option("--from <source>", FROM).addHelpText("after", EXAMPLE));
+  }
+  return verb;
+}
+
+function typeOf({ type }: NewFlags): ModuleType | undefined {
+  return type === undefined ? undefined : oneOf("--type", type, MODULE_TYPES);
+}
+
+function create(
+  context: CliContext,
+  dir: string,
+  { from }: NewFlags,
+  plan: (tarball: Tarball) => Starter,
+): void {
+  checkFolder("the project", dir);
+  // Packing takes seconds, so mistakes are looked for before, with an empty tarball.
+  checkAbsent(dir, plan({ version: ringbenchVersion(), bytes: Buffer.alloc(0) }));
+  if (from === undefined) context.warn("packing ringbench for the project");
+  // Ctrl-C then ends the program that packs, and this one stays to remove their folder.
+  const interrupt = new Interrupt(context);
+  let starter: Starter;
+  try {
+    starter = plan(packRingbench(from));
+  } finally {
+    interrupt.close();
+  }
+  checkAbsent(dir, starter);
+  writeAll(dir, starter);
+  const home = path.join(dir, starter.home);
+  const steps = [...(home === "." ? [] : [`cd ${shellWord(home)}`]), ...starter.steps];
+  context.out(`Wrote to ${path.resolve(dir)}:\n${fileList(starter.files, "  ")}\n\n`);
+  context.out(`Next:\n${steps.map((step) => `  ${step}\n`).join("")}`);
+  for (const note of starter.notes) context.out(`\n${note}\n`);
+}
+
+function checkAbsent(dir: string, { files }: Starter): void {
+  const names = files.map((file) => file.path);
+  for (const name of names) checkFolder("the folder", path.dirname(path.join(dir, name)));
+  // A link counts too, also if it leads nowhere.
+  const found = names.filter((name) => {
+    return fs.lstatSync(path.join(dir, name), { throwIfNoEntry: false }) !== undefined;
+  });
+  if (found.length === 0) return;
+  const them = found.length === 1 ? "it" : "them";
+  throw new UsageError(
+    `${dir} already has ${found.join(", ")}, so nothing was written: ` +
+      `move ${them} away, or name another folder`,
+  );
+}
+
+function writeAll(dir: string, { files }: Starter): void {
+  const undo: (() => void)[] = [];
+  try {
+    for (const { path: name, content } of files) {
+      const file = path.join(dir, name);
+      const made = makeFolders(path.dirname(file));
+      undo.unshift(() => {
+        fs.rmSync(file, { force: true });
+        removeFolders(made);
+      });
+      saveDerivedFile(file, content);
+    }
+  } catch (error) {
+    // Half a project would make the next attempt fail.
+    for (const step of undo) step();
+    throw error;
+  }
+}

@@ -1,0 +1,78 @@
+// The files of `ringbench new engine`: a project around a copy of the example engine.
+
+import fs from "node:fs";
+import path from "node:path";
+import { engineNames } from "../../../../engines/registry.ts";
+import { packageDir } from "../../../system/package-info.ts";
+import { type ModuleType, packageFiles, type Starter, starterText, withReadme } from "./starter.ts";
+import type { Tarball } from "./tarball.ts";
+
+const SOURCE = "src/engine.ts";
+const NAME_LENGTH_MAX = 40;
+
+export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {
+  const name = nameOf(dir);
+  // Node strips types, but does not turn `import` into `require`.
+  const isCompiled = type === "commonjs";
+  const engine = isCompiled ? "./dist/engine.js" : `./${SOURCE}`;
+  const build = isCompiled ? "tsc && " : "";
+  const scripts = {
+    ...(isCompiled && { build: "tsc" }),
+    test: `tsc && ringbench conform ${engine} --no-bench`,
+    bench:
+      `${build}ringbench engines --engines hashlog,${engine} --benchmarks fillrandom,readrandom ` +
+      "--records 100000 --repeat 3 --out results/$(date +%Y%m%d-%H%M%S)",
+    ringbench: "ringbench",
+  };
+  const compilerOptions = {
+    ...{ target: "es2024", module: "nodenext", types: ["node"], strict: true, skipLibCheck: true },
+    ...(isCompiled
+      ? { rootDir: "src", outDir: "dist" }
+      : {
+          ...{ noEmit: true, allowImportingTsExtensions: true },
+          ...{ erasableSyntaxOnly: true, verbatimModuleSyntax: true },
+        }),
+  };
+  const tools = ["typescript", "@types/node"];
+  const ignored = ["results", ...(isCompiled ? ["dist"] : [])];
+  const files = [
+    {
+      path: SOURCE,
+      about: "the engine: records in memory, and a log; make it yours",
+      content: exampleNamed(name),
+    },
+    ...packageFiles({ home: ".", name, type, scripts, tools, ignored }, tarball),
+    {
+      path: "tsconfig.json",
+      about: isCompiled ? "compiles src/ to CommonJS in dist/" : "checks types; there is no build",
+      content: `${JSON.stringify({ compilerOptions, include: ["src"] }, null, 2)}\n`,
+    },
+    {
+      path: ".github/workflows/ci.yml",
+      about: "runs the test and the benchmark on GitHub, and keeps the report",
+      content: starterText("engine-workflow.yml"),
+    },
+  ];
+  const readme = (list: string) => starterText("engine-readme.txt", { name, engine, files: list });
+  return {
+    home: ".",
+    files: withReadme(files, ".", readme),
+    steps: ["npm install", "npm test", "npm run bench"],
+    notes: ["Commit these files with the package-lock.json that `npm install` writes."],
+  };
+}
+
+/** The name of the folder, as one that suits a package and is not taken by ringbench. */
+function nameOf(dir: string): string {
+  const given = path.basename(path.resolve(dir)).toLowerCase().slice(0, NAME_LENGTH_MAX);
+  const name = given.match(/[a-z\d]+/g)?.join("-") ?? "mine";
+  return [...engineNames(), "ringbench", "node"].includes(name) ? `my-${name}` : name;
+}
+
+function exampleNamed(name: string): string {
+  return fs
+    .readFileSync(path.join(packageDir(), "docs/examples/tiny-engine.ts"), "utf8")
+    .replaceAll(/^ *\/\/ biome-ignore format: a line .*\n|biome-ignore format: /gm, "")
+    .replaceAll("openTiny", "openStore")
+    .replaceAll(/\btiny\b/g, name);
+}

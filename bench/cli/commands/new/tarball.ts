@@ -1,0 +1,88 @@
+// The tarball of ringbench that a starter project keeps. The npm registry has no package of ours,
+// and the file or address from which this one was installed may not exist where CI runs.
+
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { EngineError } from "../../../../engines/errors.ts";
+import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
+import { packageDir } from "../../../system/package-info.ts";
+import { UsageError } from "../../../system/usage.ts";
+
+export interface Tarball {
+  readonly version: string;
+  readonly bytes: Buffer;
+}
+
+const ADDRESS = /^(?:https?|git|git\+\w+):\/\//;
+const FROM_CURE = "name the tarball that `npm pack` writes in a clone, or a git+... address";
+
+/**
+ * @param from a tarball, or an address that npm can fetch; undefined for the running ringbench
+ * @throws UsageError when `from` is not ringbench, or cannot be fetched
+ * @throws EngineError ENGINE_IO when the running one cannot be packed
+ */
+export function packRingbench(from: string | undefined): Tarball {
+  const room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-"));
+  try {
+    const source = from === undefined ? copyOwnPackage(room) : sourceOf(from);
+    const problem = problemOf("npm", ["pack", "--loglevel=error", source], room);
+    if (problem !== undefined) {
+      if (from === undefined) throw cannotPack(problem);
+      throw new UsageError(`npm cannot read --from ${from} (${problem}): ${FROM_CURE}`);
+    }
+    // npm names the file after the package in it.
+    const file = fs.readdirSync(room).find((name) => name.endsWith(".tgz")) ?? "";
+    const version = /^ringbench-(\d+\.\d+\.\d+.*)\.tgz$/.exec(file)?.[1];
+    if (version === undefined) {
+      throw new UsageError(`--from ${from} is another package (${file}): ${FROM_CURE}`);
+    }
+    return { version, bytes: fs.readFileSync(path.join(room, file)) };
+  } finally {
+    fs.rmSync(room, { recursive: true, force: true });
+  }
+}
+
+/** npm would look up all else in its registry. */
+function sourceOf(from: string): string {
+  if (ADDRESS.test(from)) return from;
+  const isFile = fs.statSync(from, { throwIfNoEntry: false })?.isFile() === true;
+  if (isFile) return path.resolve(from);
+  throw new UsageError(`--from ${from} is no file and no address: ${FROM_CURE}`);
+}
+
+/** Returns a folder with the published files of the running ringbench. */
+function copyOwnPackage(room: string): string {
+  const [own, copy] = [packageDir(), path.join(room, "package")];
+  const manifest = JSON.parse(fs.readFileSync(path.join(own, "package.json"), "utf8"));
+  const build = path.join(own, "scripts", "build.ts");
+  const isClone = fs.existsSync(build);
+  for (const name of fs.globSync([...manifest.files, "README.md", "LICENSE"], { cwd: own })) {
+    // The build in a clone may be out of date.
+    if (isClone && name === "dist") continue;
+    fs.cpSync(path.join(own, name), path.join(copy, name), { recursive: true });
+  }
+  const problem = isClone && problemOf(process.execPath, [build, path.join(copy, "dist")], own);
+  if (problem) throw cannotPack(problem);
+  // The scripts need a clone, and before version 11 npm runs `prepare` despite --ignore-scripts.
+  const text = JSON.stringify({ ...manifest, scripts: undefined }, null, 2);
+  saveDerivedFile(path.join(copy, "package.json"), `${text}\n`);
+  return copy;
+}
+
+/** Runs a program; returns its first lines of output if it fails. */
+function problemOf(program: string, words: readonly string[], cwd: string): string | undefined {
+  const { status, error, stdout, stderr } = spawnSync(program, words, { cwd, encoding: "utf8" });
+  if (status === 0) return undefined;
+  if (error !== undefined) {
+    const what = `${program} cannot be started (${error.message}): put it on the PATH`;
+    throw new EngineError("ENGINE_IO", what, { cause: error });
+  }
+  return `${stdout}\n${stderr}`.trim().split(/\n+/).slice(0, 3).join("; ");
+}
+
+function cannotPack(problem: string): EngineError {
+  const what = `this ringbench cannot be packed (${problem}): name its tarball with --from`;
+  return new EngineError("ENGINE_IO", what);
+}

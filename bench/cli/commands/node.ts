@@ -1,0 +1,109 @@
+// `ringbench node --config FILE`: runs one node of a cluster in this process.
+
+import { flushCompileCache } from "node:module";
+import { Command } from "commander";
+import { z } from "zod";
+import {
+  type NodeConfig,
+  nodeConfigSchema,
+  parseNodeConfig,
+} from "../../../cluster/server/node-config.ts";
+import { NodeProcess } from "../../../cluster/server/node-process.ts";
+import { loadEngine } from "../../../engines/registry.ts";
+import { Random } from "../../../workloads/random.ts";
+import { failureOf } from "../../run/failure.ts";
+import { parentProvider } from "../../stores/process-provider.ts";
+import { realWorld } from "../../stores/real-runtime.ts";
+import { endWithInput } from "../../system/folders.ts";
+import { readInput } from "../../system/input-file.ts";
+import { Exit, UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+import { Interrupt } from "../terminal/interrupt.ts";
+
+const EXAMPLE = `
+Example:
+  $ ringbench node --config n1.yaml
+
+n1.yaml, for the first of three nodes on this machine:
+  id: n1
+  listen: 127.0.0.1:7101
+  dir: data/n1
+  nodes:
+    - { id: n1, address: "127.0.0.1:7101" }
+    - { id: n2, address: "127.0.0.1:7102" }
+    - { id: n3, address: "127.0.0.1:7103" }
+  keyspaces:
+    - { name: data, replicas: { dc1: 3 } }
+
+\`ringbench cluster up\` writes such files and starts all nodes. --schema explains every setting.`;
+
+interface NodeFlags {
+  readonly config?: string;
+  readonly json?: true;
+  readonly schema?: true;
+  readonly untilEof?: true;
+}
+
+export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("node")
+    .option("--config <file>", "its settings, YAML or JSON")
+    .option("--json", "print a JSON line when it serves, and log events as JSON lines")
+    .option("--until-eof", "exit when standard input is closed")
+    .option("--schema", "print the JSON Schema of the settings, and nothing else")
+    .addHelpText("after", EXAMPLE)
+    .action(async (flags: NodeFlags) => {
+      if (flags.schema) {
+        const schema = z.toJSONSchema(nodeConfigSchema, { io: "input" });
+        const title = "Settings of a ringbench node";
+        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
+        return;
+      }
+      if (flags.config === undefined) throw new UsageError("--config is missing: the settings");
+      if (flags.untilEof) endWithInput();
+      const config = parseNodeConfig(readInput(flags.config), process.env, flags.config);
+      done(await run(context, config, flags.json === true));
+    });
+}
+
+/** Runs until a signal, a drain or a failure ends the node. */
+async function run(context: CliContext, config: NodeConfig, isJson: boolean): Promise<Exit> {
+  const { clock, timer } = context;
+  const ended = Promise.withResolvers<Exit>();
+  const interrupt = new Interrupt({ warn: () => {}, clock });
+  interrupt.signal.addEventListener("abort", () => ended.resolve(Exit.ok));
+  const fail = (error: unknown): void => {
+    const { line, exit } = failureOf(error);
+    context.warn(line);
+    ended.resolve(exit);
+  };
+  const provider = parentProvider();
+  const { signal } = interrupt;
+  const runtime = realWorld(config.id, context);
+  const starting = NodeProcess.start({
+    ...{ signal, config, runtime, turns: timer, ringRandom: new Random(1) },
+    engine: await loadEngine(config.engine),
+    ...(provider === undefined ? {} : { provider }),
+    onEvent: (event) => {
+      if (isJson) context.stderr.write(`${JSON.stringify({ node: config.id, ...event })}\n`);
+    },
+    warn: (text) => context.warn(text),
+    onFailure: fail,
+    onDrain: () => ended.resolve(Exit.ok),
+  });
+  const running = await starting.catch((error: unknown) => {
+    interrupt.close();
+    if (signal.aborted) return undefined;
+    throw error;
+  });
+  if (running === undefined) return Exit.ok;
+  // Written now: a killed node has no orderly exit, and would have to compile again at its next
+  // start.
+  flushCompileCache();
+  const { cluster, id, dc } = config;
+  const line = { id, address: running.address, pid: process.pid, dc, cluster };
+  context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} serves at ${running.address}\n`);
+  const exit = await ended.promise;
+  await running.stop();
+  interrupt.close();
+  return exit;
+}

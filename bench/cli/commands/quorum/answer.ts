@@ -1,0 +1,251 @@
+// The answer of `quorum` in sentences: which setting to take, what it costs, what it promises and
+// what was merely seen, and which losses it survives.
+
+import { DEFAULT_MARGIN } from "../../../../reports/analysis/compare.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
+import { formatDuration, formatNames, formatNanoseconds } from "../../../../reports/text/format.ts";
+import { listQuorumWarnings } from "../../../../reports/text/quorum-warnings.ts";
+import {
+  type Advice,
+  adviseDurable,
+  getDurableLosses,
+  isDurable,
+  isUndecided,
+  type JudgedQuorum,
+  limitNs,
+  namesLoss,
+  type QuorumRow,
+  type QuorumWishes,
+  quorumRowOf,
+  type Shortfall,
+} from "../../../methods/quorum/advice.ts";
+import { acceptsWrites, listDurableLevels } from "../../../methods/quorum/pairs.ts";
+import type { PlannedRun } from "../../../plan/planned-run.ts";
+import type { ByCentre, Losses, MeasuredCluster } from "../../../stores/measured-cluster.ts";
+import { percent } from "../../terminal/conclude.ts";
+
+export const ONE_RUN_NOTE = "Each setting was measured once, and one run does not show the noise.";
+
+const NEAR = `within ${100 * DEFAULT_MARGIN} % of the lowest latency`;
+
+/** @param warnings about the measurement; they come first among the details. */
+export function answerOf(
+  { judged, best, nearTies, nearest }: Advice,
+  wishes: QuorumWishes,
+  { replicas, latency }: Pick<MeasuredCluster, "replicas" | "latency">,
+  warnings: readonly string[],
+): Result["answer"] {
+  const row = best ?? nearest?.row;
+  if (row === undefined) return undefined;
+  const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
+  const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
+  // Only virtual time has a model of latencies.
+  const reads = latency === undefined ? "Reads take" : "In virtual time reads take";
+  const others = judged.filter((each) => each.row !== row && each.shortfalls.length > 0);
+  const rows = judged.map((each) => each.row);
+  return {
+    text: best === undefined ? nearestText(nearest!, wishes) : bestText(best, nearTies, wishes),
+    about: [
+      ...warnings,
+      `Required: ${wishTexts(wishes).join("; ")}.`,
+      `A read waits for R=${row.r} and a write for W=${row.w} of N=${row.n} replicas${where}.`,
+      `${reads} ${waitText(row.readLatencyNs)}, writes ${waitText(row.writeLatencyNs)}.`,
+      ...describeNearTies(row, nearTies),
+      ONE_RUN_NOTE,
+      freshnessText(row, wishes),
+      survivalText(row),
+      ...describeDurability(row, wishes),
+      ...(isDurable(row, wishes) ? [] : [suggestDurable(rows, wishes, replicas)]),
+    ],
+    others: others.map((each) => `not ${quorumName(each.row)}: ${missesText(each, wishes)}`),
+  };
+}
+
+function wishTexts(wishes: QuorumWishes): string[] {
+  const { staleness, surviveNodes = 0, surviveCentres = 0 } = wishes;
+  const limits = [
+    ["p99", wishes.p99Ns],
+    ["p99 of reads", wishes.readP99Ns],
+    ["p99 of writes", wishes.writeP99Ns],
+  ] as const;
+  const stale = staleness === 0 ? "no stale reads" : `stale reads up to ${percent(staleness ?? 0)}`;
+  const lost = lossText(surviveNodes, surviveCentres);
+  return [
+    ...limits.flatMap(([name, ns]) => {
+      return ns === undefined ? [] : [`${name} up to ${formatNanoseconds(ns)}`];
+    }),
+    ...(staleness === undefined ? [] : [stale]),
+    ...(lost === "" ? [] : [`requests go on with ${lost} lost`]),
+    ...(lost !== "" && wishes.durable === true ? ["no acknowledged write is lost with it"] : []),
+  ];
+}
+
+function describeDurability(row: QuorumRow, required: QuorumWishes): string[] {
+  if (!namesLoss(required)) return [];
+  const { surviveNodes = 0, surviveCentres = 0 } = required;
+  if (isDurable(row, required)) {
+    return [`Acknowledged writes survive the loss of ${lossText(surviveNodes, surviveCentres)}.`];
+  }
+  const where = nameFatalLoss(getDurableLosses(row), required);
+  const why = `all copies of a new write may be in ${where}`;
+  return [`Acknowledged writes can be lost, because ${why}.`];
+}
+
+/** Names the cheapest setting that keeps acknowledged writes, or else the nearest to it. */
+function suggestDurable(
+  rows: readonly QuorumRow[],
+  required: QuorumWishes,
+  replicas: ByCentre,
+): string {
+  const { best, nearest } = adviseDurable(rows, required);
+  if (best !== undefined) {
+    const { readLatencyNs, writeLatencyNs } = best;
+    return (
+      `The cheapest setting where they survive is ${quorumName(best)}: reads take ` +
+      `${waitText(readLatencyNs)}, writes ${waitText(writeLatencyNs)}. Add --durable to require it.`
+    );
+  }
+  if (nearest !== undefined) {
+    return `They survive with ${quorumName(nearest.row)}, but ${missesText(nearest, required)}.`;
+  }
+  const [level] = listDurableLevels(replicas, required);
+  const cheapest = `The cheapest write level where they survive is ${level}`;
+  if (level !== undefined && acceptsWrites(replicas, level, required)) {
+    return `${cheapest}, which was not measured.`;
+  }
+  return `${cheapest}, but its writes stop during that loss. No level does both.`;
+}
+
+/** Names the smallest of the required losses that can destroy all copies of a write. */
+function nameFatalLoss({ nodes, centres }: Losses, required: QuorumWishes): string {
+  const { surviveNodes = 0, surviveCentres = 0 } = required;
+  const count = (n: number, noun: string) => (n === 1 ? `one ${noun}` : `${n} ${noun}s`);
+  return [
+    ...(nodes < surviveNodes ? [count(nodes + 1, "replica")] : []),
+    ...(centres < surviveCentres ? [count(centres + 1, "data centre")] : []),
+  ].join(" or ");
+}
+
+function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): string[] {
+  if (nearTies.length === 0) return [];
+  const names = formatNames([best, ...nearTies].map(quorumName));
+  return [`Near ties, ${NEAR}: ${names}. The smallest R + W wins, and then the lower latency.`];
+}
+
+function bestText(row: QuorumRow, nearTies: readonly QuorumRow[], wishes: QuorumWishes): string {
+  const of = row.readLevel === undefined ? ` of N=${row.n}` : "";
+  const lead = nearTies.length === 0 ? "has the lowest latency" : `is the smallest quorum ${NEAR}`;
+  const why = `it ${lead} of those that meet all requirements`;
+  const risk = isDurable(row, wishes) ? "" : " It can lose acknowledged writes.";
+  return `Take ${quorumName(row)}${of}: ${why}.${risk}`;
+}
+
+function nearestText(nearest: JudgedQuorum, wishes: QuorumWishes): string {
+  const what = nearest.row.readLevel === undefined ? "R and W" : "level";
+  const name = quorumName(nearest.row);
+  if (isUndecided(nearest, wishes)) {
+    return `Undecided: ${name} may meet all requirements, but ${missesText(nearest, wishes)}.`;
+  }
+  const misses = missesText(nearest, wishes);
+  return `No ${what} meets all requirements. The nearest is ${name}, but ${misses}.`;
+}
+
+function missesText({ shortfalls }: JudgedQuorum, wishes: QuorumWishes): string {
+  return shortfalls.map((each) => shortfallText(each, wishes)).join("; ");
+}
+
+function waitText({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
+  return `${formatNanoseconds(p50)} (p99: ${formatNanoseconds(p99)})`;
+}
+
+function freshnessText(row: QuorumRow, wishes: QuorumWishes): string {
+  const hasLoss = namesLoss(wishes);
+  if (row.promisesFresh === true) {
+    const always = hasLoss ? ", even during such a loss" : "";
+    const why = "read and write quorums overlap, so reads miss no acknowledged write";
+    return `Promised: ${why}${always}.`;
+  }
+  const { withLoss } = row;
+  const seen = `${staleText(row)} while all nodes answered`;
+  const also = withLoss === undefined ? "" : `, and ${staleText(withLoss)}${cutOff(withLoss.of)}`;
+  const untried = hasLoss && withLoss === undefined ? ". The loss itself was not measured" : "";
+  const why = "read and write quorums may not overlap";
+  return `Fresh reads are not promised, since ${why}. Measured: ${seen}${also}${untried}.`;
+}
+
+function staleText({
+  staleReadFraction,
+  staleForMs,
+}: Pick<QuorumRow, "staleReadFraction" | "staleForMs">): string {
+  if (staleForMs === undefined) return "no read was stale";
+  const { p50, max } = staleForMs;
+  const age = `for ${formatDuration(p50)} at the median, ${formatDuration(max)} at most`;
+  return `${percent(staleReadFraction)} of the reads were stale (${age})`;
+}
+
+function cutOff(names: readonly string[] | undefined): string {
+  return names === undefined ? "" : ` with ${names.join(", ")} cut off`;
+}
+
+function survivalText({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
+  const text = (nodes: number, centres: number) => {
+    const lost = lossText(nodes, centres);
+    return lost === "" ? "may stop when a replica is lost" : `go on with ${lost} lost`;
+  };
+  const reads = text(readsSurvive?.nodes ?? n - r, readsSurvive?.centres ?? 0);
+  const writes = text(writesSurvive?.nodes ?? n - w, writesSurvive?.centres ?? 0);
+  if (reads === writes) return `Reads and writes ${reads}.`;
+  return `Reads ${reads}; writes ${writes}.`;
+}
+
+/** `any 2 replicas, or any data centre`; empty for none. */
+function lossText(nodes: number, centres: number): string {
+  return [
+    ...(nodes === 0 ? [] : [nodes === 1 ? "any replica" : `any ${nodes} replicas`]),
+    ...(centres === 0 ? [] : [centres === 1 ? "any data centre" : `any ${centres} data centres`]),
+  ].join(", or ");
+}
+
+/** Returns the warnings about the measurement of these runs. */
+export function listWarnings(runs: readonly { run: PlannedRun; row: Row }[]): string[] {
+  return listQuorumWarnings(
+    runs.map(({ run, row }) => ({ name: quorumName(quorumRowOf(row, run)), row })),
+  );
+}
+
+export function quorumName({ r, w, level, readLevel, writeLevel }: QuorumRow): string {
+  if (level !== null) return level;
+  return readLevel === undefined
+    ? `R=${r} W=${w}`
+    : `${readLevel} for reads and ${writeLevel} for writes`;
+}
+
+export function shortfallText(it: Shortfall, wishes: QuorumWishes): string {
+  const { staleness = 0 } = wishes;
+  if (it.wish === "p99") {
+    const { atMost, ns } = it;
+    const [figure, wanted] = [atMost ?? ns, limitNs(it.of, wishes)].map(formatNanoseconds);
+    const limit = `${figure === wanted ? "just above" : "above"} ${wanted}`;
+    if (atMost === undefined) return `p99 of ${it.of} is ${figure}, ${limit}`;
+    return `p99 of ${it.of} may be up to ${figure}, ${limit}: more --operations tell`;
+  }
+  if (it.wish === "staleness") {
+    const { fraction, atMost, without } = it;
+    const when = it.isPredicted ? " by the prediction" : cutOff(without);
+    if (atMost === undefined) {
+      const wanted = staleness === 0 ? "" : `, above ${percent(staleness)}`;
+      return `${percent(fraction)} of the reads are stale${when}${wanted}`;
+    }
+    if (staleness === 0) return `reads may be stale${when}, though none was`;
+    return `up to ${percent(atMost)} of the reads may be stale${when}: more --operations tell`;
+  }
+  if (it.wish === "durable") {
+    return `acknowledged writes can be lost with ${nameFatalLoss(it, wishes)}`;
+  }
+  if (it.wish === "surviveCentres") {
+    const lost = it.centres === 0 ? "one data centre" : `${it.centres + 1} data centres`;
+    return `the loss of ${lost} can end ${it.of}`;
+  }
+  const lost = it.nodes === 0 ? "a replica is" : `more than ${it.nodes} replicas are`;
+  return `${it.of} stop when ${lost} lost`;
+}

@@ -1,0 +1,136 @@
+// `ringbench quorum --predict`: predicts latency and staleness for N, R and W from a model.
+
+import { z } from "zod";
+import { alignCells, formatCount } from "../../../../reports/text/format.ts";
+import { modelOf } from "../../../spec/latency-model.ts";
+import { parseCount } from "../../../spec/numbers.ts";
+import {
+  DRAWS_MAX,
+  defaultSamples,
+  missesVersions,
+  type PredictionProgress,
+  type PredictionRow,
+  predict,
+  REPLICAS_MAX,
+} from "../../../staleness/prediction.ts";
+import type { CliContext } from "../../context.ts";
+import { StatusLine } from "../../terminal/status-line.ts";
+
+export interface PredictFlags {
+  readonly latency: string;
+  readonly n: string;
+  readonly samples?: string;
+  readonly seed: number;
+  readonly json?: true;
+}
+
+/** The document of `--predict --json`, a public format: only additions are allowed. */
+export const predictionSchema = z.object({
+  schemaVersion: z.literal(1),
+  /** Name of a model or file, as given by the user. */
+  latency: z.string(),
+  description: z.string(),
+  seed: z.int(),
+  samples: z.int(),
+  rows: z.array(
+    z.object({
+      n: z.int(),
+      r: z.int(),
+      w: z.int(),
+      readP999Ms: z.number(),
+      writeP999Ms: z.number(),
+      pConsistentAtZero: z.number(),
+      t999Ms: z.number(),
+      /** For each k, P(a read sees one of the last k versions) if writes stay in their quorum. */
+      withinVersions: z.record(z.string(), z.number()),
+    }),
+  ),
+});
+
+export function prediction(context: CliContext, flags: PredictFlags): string {
+  const replicas = parseCount("--n", flags.n, { min: 1, max: REPLICAS_MAX });
+  const samples =
+    flags.samples === undefined
+      ? defaultSamples(replicas)
+      : parseCount("--samples", flags.samples, {
+          min: 1000,
+          max: Math.floor(DRAWS_MAX / replicas),
+        });
+  const { seed } = flags;
+  const model = modelOf(flags.latency);
+  const status = new StatusLine(context);
+  let rows: ReturnType<typeof predict>;
+  try {
+    const onProgress = ({ samplesDrawn, rowsDone }: PredictionProgress) =>
+      status.show(() =>
+        samplesDrawn < samples
+          ? `${formatCount(samplesDrawn)} of ${formatCount(samples)} samples drawn`
+          : `${rowsDone} of ${replicas * replicas} rows predicted`,
+      );
+    rows = predict({ model, replicas, samples, seed, onProgress });
+  } finally {
+    status.clear();
+  }
+  const document: z.input<typeof predictionSchema> = {
+    schemaVersion: 1,
+    latency: flags.latency,
+    description: model.description,
+    seed,
+    samples,
+    rows: rows.map((row) => ({ ...row, withinVersions: withinVersions(row) })),
+  };
+  return flags.json === true ? `${JSON.stringify(document)}\n` : predictionText(document);
+}
+
+function withinVersions({ n, r, w }: PredictionRow): Record<string, number> {
+  return Object.fromEntries(VERSIONS.map((k) => [k, 1 - missesVersions(n, r, w, k)]));
+}
+
+// The prediction as a table for the terminal, including the closed form
+
+/** Values of k for the columns "one of the last k versions". */
+const VERSIONS = [1, 2, 3, 10] as const;
+
+const HEAD = [
+  ...["R", "W", "read p99.9", "write p99.9", "P(t=0)", "t for 99.9 %"],
+  ...VERSIONS.map((k) => `k=${k}`),
+];
+
+const LEGEND = `
+read, write p99.9: what one in a thousand waits longer than, in ms, as any time here.
+P(t=0): how likely a read sees a write that was acknowledged just as it began.
+t for 99.9 %: so long after the acknowledgement 99.9 % of the reads see the write.
+k: how likely a read sees one of the last k versions, in percent, however soon it comes and
+   though nothing spreads beyond the W that acknowledged.
+`;
+
+function predictionText(document: z.input<typeof predictionSchema>): string {
+  const { latency, description, seed, samples, rows } = document;
+  const title =
+    `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N, ` +
+    "without repair or hedging.";
+  const source = `${formatCount(samples)} samples, seed ${seed}.`;
+  const table = alignCells([HEAD, ...rows.map(cellsOf)]);
+  return `${[title, source, "", ...table].join("\n")}\n${LEGEND}`;
+}
+
+function cellsOf({ n, r, w, ...row }: PredictionRow): string[] {
+  return [
+    ...[`${r}`, `${w}`, milliseconds(row.readP999Ms), milliseconds(row.writeP999Ms)],
+    ...[percent(1 - row.pConsistentAtZero), milliseconds(row.t999Ms)],
+    ...VERSIONS.map((k) => percent(missesVersions(n, r, w, k))),
+  ];
+}
+
+/** Uses up to three decimals, fewer for larger times. */
+function milliseconds(ms: number): string {
+  if (ms === 0) return "0";
+  return ms.toFixed(ms < 10 ? 3 : ms < 1000 ? 1 : 0);
+}
+
+/** Probability of no miss in percent; a value below 1 is never shown as 100. */
+function percent(miss: number): string {
+  if (miss === 0) return "100";
+  const text = (100 * (1 - miss)).toFixed(2);
+  return text === "100.00" ? ">99.99" : text;
+}

@@ -1,0 +1,158 @@
+// The advice of `run` has one line for each set of clusters measured under the same conditions.
+//
+//  1. A setting with an unusable run is excluded, and named with the reason.
+//  2. The settings that promise fresh reads (answers/quorum-advice.ts) are ranked by latency. If
+//     there is none, all settings are ranked by their share of stale reads.
+//  3. A setting is recommended only if it is better than each of the others.
+
+import {
+  describeRatio,
+  describeRunsNeeded,
+  EQUIVALENT,
+} from "../../../../reports/analysis/comparison-text.ts";
+import {
+  comparisonSets,
+  type Group,
+  labelResults,
+  spread,
+  subjectsOf,
+} from "../../../../reports/analysis/groups.ts";
+import {
+  findMetric,
+  formatMetric,
+  type Metric,
+  readSamples,
+} from "../../../../reports/analysis/metrics.ts";
+import { rank } from "../../../../reports/analysis/ranking.ts";
+import { findProblem } from "../../../../reports/analysis/validity.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
+import { formatNames } from "../../../../reports/text/format.ts";
+import { listQuorumWarnings } from "../../../../reports/text/quorum-warnings.ts";
+import {
+  advise,
+  type QuorumRow,
+  quorumRowOf,
+  sumLatencies,
+} from "../../../methods/quorum/advice.ts";
+import type { PlannedRun } from "../../../plan/planned-run.ts";
+
+interface Setting {
+  readonly name: string;
+  /** All its runs, including those that failed. */
+  readonly rows: readonly Row[];
+  /** The summary of each run whose reads were checked; never empty. */
+  readonly summaries: ReadonlyMap<Row, QuorumRow>;
+}
+
+const MEDIAN_LATENCY = findMetric("p50")!;
+const STALE_READS = findMetric("staleReads")!;
+
+/** Returns the warnings about the measurement, and then the advice. */
+export function runAdvice(result: Result, runOf: (row: Row) => PlannedRun | undefined): string[] {
+  const sets = comparisonSets([result], subjectsOf([result], labelResults([result])));
+  const runs = sets
+    .flatMap(({ groups }) => groups)
+    .flatMap(({ subject: { name }, rows }) => rows.map((row) => ({ name, row })));
+  const advice = sets.flatMap(({ title, groups }) => {
+    const settings = groups.flatMap((group) => summarize(group, runOf) ?? []);
+    // A single setting needs no advice.
+    return settings.length < 2 ? [] : [`${title}: ${recommend(settings)}`];
+  });
+  return [...listQuorumWarnings(runs), ...advice];
+}
+
+function summarize(
+  { subject, rows, failed }: Group,
+  runOf: (row: Row) => PlannedRun | undefined,
+): Setting | undefined {
+  const summaries = new Map<Row, QuorumRow>();
+  for (const row of rows) {
+    const run = runOf(row);
+    // Levels of other databases are not ours to compare.
+    if (run?.cluster !== undefined && row.staleness?.reads) {
+      summaries.set(row, quorumRowOf(row, run));
+    }
+  }
+  if (summaries.size === 0) return undefined;
+  return { name: subject.name, rows: [...failed, ...rows], summaries };
+}
+
+function recommend(settings: readonly Setting[]): string {
+  const fresh = settings.filter(({ summaries }) => {
+    const { judged } = advise([...summaries.values()], { staleness: 0 });
+    return judged.every(({ shortfalls }) => shortfalls.length === 0);
+  });
+  const [candidates, metric, describe] =
+    fresh.length > 0
+      ? [fresh, MEDIAN_LATENCY, describeFastest]
+      : [settings, STALE_READS, describeFreshest];
+  const usable = candidates.filter(({ rows }) => findProblem(rows, metric) === undefined);
+  const excluded = candidates.flatMap(({ name, rows }) => {
+    const problem = findProblem(rows, metric);
+    return problem === undefined ? [] : [`${name} (${problem.reason})`];
+  });
+  const advice = usable.length === 0 ? "no setting can be recommended" : describe(usable);
+  return `${advice}.${excluded.length === 0 ? "" : ` Not compared: ${formatNames(excluded)}.`}`;
+}
+
+function describeFastest(settings: readonly Setting[]): string {
+  const among = "of the settings whose reads miss nothing";
+  if (settings.length === 1) return `take ${settings[0]!.name}: ${among}, it is the only candidate`;
+  const lead = findLead(settings, MEDIAN_LATENCY, (summary) => sumLatencies(summary, "p50"));
+  if ("tie" in lead) return `${among}, the lowest latency (median read plus write) ${lead.tie}`;
+  return `take ${lead.best.name}: ${among}, it has the lowest latency, ${lead.ratio}`;
+}
+
+function describeFreshest(settings: readonly Setting[]): string {
+  const all = "with every setting reads may miss writes";
+  if (settings.length === 1) return all;
+  const lead = findLead(settings, STALE_READS, estimateStaleShare);
+  if ("tie" in lead) return `${all}, and the lowest share ${lead.tie}`;
+  const isMeasured = [...lead.best.summaries.values()].every((summary) => {
+    return estimateStaleShare(summary) === summary.staleReadFraction;
+  });
+  const how = isMeasured ? "did" : "are predicted to";
+  return `${all}, least with ${lead.best.name}: ${lead.median} of them ${how}`;
+}
+
+type Lead =
+  | { readonly best: Setting; readonly median: string; readonly ratio: string }
+  /** The predicate of a sentence about the lowest value. */
+  | { readonly tie: string };
+
+/** @param settings at least two */
+function findLead(
+  settings: readonly Setting[],
+  metric: Metric,
+  read: (summary: QuorumRow) => number,
+): Lead {
+  const samples = new Map(
+    settings.map((setting) => {
+      const { summaries } = setting;
+      const own = { ...metric, read: (row: Row) => read(summaries.get(row)!) };
+      return [setting, readSamples([...summaries.keys()], own)];
+    }),
+  );
+  const formatMedian = (setting: Setting) => {
+    return formatMetric(metric.unit, spread([...samples.get(setting)!.values()])!.median);
+  };
+  const { places, compare } = rank(samples, { better: "lower" });
+  const [best, ...others] = places.flat() as [Setting, ...Setting[]];
+  const rivals = others.filter((other) => compare(best, other).verdict !== "better");
+  if (rivals.length === 0) {
+    const ratio = describeRatio(compare(best, others[0]!), `that of ${others[0]!.name}`);
+    return { best, median: formatMedian(best), ratio };
+  }
+  const names = formatNames([best, ...rivals].map((it) => `${it.name} (${formatMedian(it)})`));
+  const open = rivals.map((it) => compare(best, it)).filter((it) => it.verdict !== "equivalent");
+  if (open.length > 0) {
+    return { tie: `is inconclusive between ${names}: ${describeRunsNeeded(open)}` };
+  }
+  return { tie: `is shared by ${names}, which are ${EQUIVALENT}` };
+}
+
+/** Returns the measured share, or the predicted one if that is above the measured interval. */
+function estimateStaleShare(row: QuorumRow): number {
+  const predicted = row.predictedStaleFraction ?? 0;
+  return predicted > row.staleReadInterval[1] ? predicted : row.staleReadFraction;
+}

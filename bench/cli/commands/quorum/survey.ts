@@ -1,0 +1,291 @@
+// Measures settings of reads and writes for `quorum`, and chooses which levels to try.
+//
+//  1. Each setting is measured while all nodes answer.
+//  2. If it promises no fresh reads, and was too fast for the distance between its replicas, it is
+//     measured again at a slower pace (answers/quorum-pacing.ts).
+//  3. If it then seems fresh enough, it is measured once more with each loss that it has to
+//     survive: reads are stale where a node or a data centre is cut off.
+//  4. With a limit for stale reads, levels are tried along the edge of what is fresh enough
+//     (answers/quorum-pairs.ts); otherwise those that are common.
+//  5. If the best pair can lose acknowledged writes in a loss, the cheapest that cannot are added.
+
+import { LEVELS, type Level } from "../../../../cluster/replication/consistency.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { ROUND_TRIPS_MIN } from "../../../../reports/text/quorum-warnings.ts";
+import {
+  advise,
+  isDurable,
+  namesLoss,
+  type QuorumRow,
+  type QuorumWishes,
+  quorumRowOf,
+  type Shortfall,
+} from "../../../methods/quorum/advice.ts";
+import { mergePacedRun, planPacedRun } from "../../../methods/quorum/pacing.ts";
+import {
+  alongTheEdge,
+  levelsThatSurvive,
+  listDurableLevels,
+  planLosses,
+  type Quorum,
+  whyImpossible,
+} from "../../../methods/quorum/pairs.ts";
+import type { PlannedRun } from "../../../plan/planned-run.ts";
+import { alwaysMeet, type ByCentre } from "../../../stores/measured-cluster.ts";
+import type { CliContext } from "../../context.ts";
+import { measureQuorums } from "./measure.ts";
+
+interface SurveyParts {
+  readonly context: CliContext;
+  readonly signal: AbortSignal;
+  readonly wishes: QuorumWishes;
+  readonly runOf: (quorum: Quorum) => PlannedRun;
+}
+
+/** Requests take a second to give up on what is cut off, and go on elsewhere only then. */
+const LOSS_MS_MIN = 3000;
+
+/**
+ * Each client keeps the pace that it had without the loss. Otherwise those that are cut off would
+ * be through at once, as their writes fail sooner, and before there is much to miss.
+ */
+const PACED = { kind: "open", arrivals: "constant", schedule: "client" } as const;
+
+interface Measured {
+  readonly run: PlannedRun;
+  /** Undefined for a run that gave no row. */
+  readonly row: Row | undefined;
+}
+
+interface CompletedRun extends Measured {
+  readonly row: Row;
+}
+
+export class QuorumSurvey {
+  readonly #parts: SurveyParts;
+  /** In the order of the settings. */
+  readonly #measured: Measured[] = [];
+  /** Whether a paced run, or one with a loss, is missing or incomplete. */
+  #lacksFollowUps = false;
+  /** The error that ended the survey early, except for an interrupt. */
+  failure: unknown;
+
+  constructor(parts: SurveyParts) {
+    this.#parts = parts;
+  }
+
+  /** Measures the settings concurrently in virtual time. Does nothing once the survey has ended. */
+  async measure(quorums: readonly Quorum[]): Promise<void> {
+    const first = await this.#run(quorums.map(this.#parts.runOf));
+    const paced = await this.#followUp(first, planPacing, (row, second) => {
+      return mergePacedRun(row, second.row);
+    });
+    const planLossRuns = (run: PlannedRun, row: Row) => this.#planLossRuns(run, row);
+    this.#measured.push(...(await this.#followUp(paced, planLossRuns, mergeLoss)));
+  }
+
+  /** Measures those pairs of levels that have not been measured yet. */
+  measureNew(quorums: readonly Quorum[]): Promise<void> {
+    return this.measure(quorums.filter((quorum) => this.#find(quorum) === undefined));
+  }
+
+  /** The settings that gave figures; with `whole` those that were measured to their end. */
+  figures(whole = false): QuorumRow[] {
+    return this.#measured.flatMap(({ run, row }) => {
+      return row === undefined || (whole && row.partial) ? [] : [quorumRowOf(row, run)];
+    });
+  }
+
+  /** Whether a pair of levels has few enough stale reads; false if it was not measured. */
+  isFresh(quorum: Quorum): boolean {
+    const { run, row } = this.#find(quorum)!;
+    if (row === undefined) return false;
+    return this.#shortfallsOf(run, row).every(({ wish }) => wish !== "staleness");
+  }
+
+  /** The settings that gave rows. */
+  runs(): CompletedRun[] {
+    return this.#measured.flatMap(({ run, row }) => (row === undefined ? [] : [{ run, row }]));
+  }
+
+  /** The number of settings that were to be measured. */
+  get settings(): number {
+    return this.#measured.length;
+  }
+
+  /** Whether runs are missing or incomplete. */
+  isPartial(): boolean {
+    return this.#lacksFollowUps || this.#measured.some(({ row }) => row?.partial !== false);
+  }
+
+  #find({ read, write }: Quorum): Measured | undefined {
+    return this.#measured.find(({ run: { cluster } }) => {
+      return cluster!.read.level === read.level && cluster!.write.level === write.level;
+    });
+  }
+
+  /** Executes the further runs that each complete setting needs, and merges them into its row. */
+  async #followUp(
+    settings: readonly Measured[],
+    plan: (run: PlannedRun, row: Row) => PlannedRun[],
+    merge: (row: Row, further: CompletedRun) => Row,
+  ): Promise<Measured[]> {
+    const planned = settings.flatMap(({ run, row }, setting) => {
+      return row?.partial === false ? plan(run, row).map((next) => ({ setting, next })) : [];
+    });
+    const executed = await this.#run(planned.map(({ next }) => next));
+    const merged = [...settings];
+    for (const [i, { run, row }] of executed.entries()) {
+      this.#lacksFollowUps ||= row?.partial !== false;
+      if (row === undefined) continue;
+      const { setting } = planned[i]!;
+      merged[setting] = { ...merged[setting]!, row: merge(merged[setting]!.row!, { run, row }) };
+    }
+    return merged;
+  }
+
+  #planLossRuns(run: PlannedRun, row: Row): PlannedRun[] {
+    if (!this.#needsLoss(run, row)) return [];
+    const roundTripsMs = ROUND_TRIPS_MIN * 2 * (row.staleness!.oneWayMs ?? 0);
+    const forMs = Math.ceil(Math.max(LOSS_MS_MIN, row.elapsedNs / 1e6, roundTripsMs));
+    const offer = { ...PACED, ratePerSec: (1000 * row.operations) / forMs };
+    const losses = planLosses(run.cluster!, this.#parts.wishes, forMs);
+    return losses.map((faults) => ({ ...run, faults, offer }));
+  }
+
+  async #run(runs: readonly PlannedRun[]): Promise<Measured[]> {
+    const { context, signal } = this.#parts;
+    const placed = runs.map((run, index) => ({ ...run, index }));
+    const isOver = this.failure !== undefined || signal.aborted;
+    if (isOver || runs.length === 0) return placed.map((run) => ({ run, row: undefined }));
+    const { rows, failure } = await measureQuorums(context, placed, signal);
+    this.failure = failure;
+    return placed.map((run, i) => ({ run, row: rows[i] }));
+  }
+
+  #shortfallsOf(run: PlannedRun, row: Row): readonly Shortfall[] {
+    return advise([quorumRowOf(row, run)], this.#parts.wishes).judged[0]!.shortfalls;
+  }
+
+  /** Whether only a loss can tell if the setting is fresh enough. */
+  #needsLoss(run: PlannedRun, row: Row): boolean {
+    const { staleness } = this.#parts.wishes;
+    if (run.target !== "sim" || staleness === undefined) return false;
+    const { promisesFresh, staleReadFraction } = quorumRowOf(row, run);
+    if (promisesFresh === true || staleReadFraction > staleness) return false;
+    const shortfalls = this.#shortfallsOf(run, row);
+    return shortfalls.every(({ wish }) => wish !== "survive" && wish !== "surviveCentres");
+  }
+}
+
+function planPacing(run: PlannedRun, row: Row): PlannedRun[] {
+  const paced = quorumRowOf(row, run).promisesFresh === true ? undefined : planPacedRun(run, row);
+  return paced === undefined ? [] : [paced];
+}
+
+/** Of several losses, the row keeps the one whose share of stale reads may be highest. */
+function mergeLoss(row: Row, loss: CompletedRun): Row {
+  const { reads, staleReads, interval, behindMs } = loss.row.staleness!;
+  const earlier = row.staleness!.withLoss;
+  if (earlier !== undefined && earlier.interval[1] >= interval[1]) return row;
+  const of = loss.run.faults.flatMap((fault) => fault.of);
+  const withLoss = { of, reads, staleReads, interval, ...(behindMs && { behindMs }) };
+  return { ...row, staleness: { ...row.staleness!, withLoss } };
+}
+
+/** Levels that the user gave, in order; absent for all. */
+export interface GivenLevels {
+  readonly reads?: readonly Level[] | undefined;
+  readonly writes?: readonly Level[] | undefined;
+}
+
+/** Measures the pairs of levels that may meet the wishes at the lowest latency. */
+export async function surveyLevels(
+  survey: QuorumSurvey,
+  replicas: ByCentre,
+  wishes: QuorumWishes,
+  given: GivenLevels,
+): Promise<void> {
+  const lasting = levelsThatSurvive(replicas, wishes);
+  const { reads = lasting, writes = lasting } = given;
+  await surveyEdge(survey, replicas, wishes, { reads, writes });
+  if (advise(survey.figures(), { ...wishes, durable: false }).best !== undefined) return;
+  // A pair that promises fresh reads may break fewer wishes, though it stops in a loss.
+  const all = levelsThatSurvive(replicas, {});
+  const promising: Quorum[] = [];
+  await alongTheEdge(given.reads ?? all, given.writes ?? all, (quorum) => {
+    const isFresh = alwaysMeet(replicas, quorum);
+    if (isFresh) promising.push(quorum);
+    return isFresh;
+  });
+  await survey.measureNew(promising);
+}
+
+/** Adds the cheapest pairs whose acknowledged writes survive the losses, if the best does not. */
+export async function surveyDurableLevels(
+  survey: QuorumSurvey,
+  replicas: ByCentre,
+  required: QuorumWishes,
+  given: GivenLevels,
+): Promise<void> {
+  if (!namesLoss(required)) return;
+  const { best } = advise(survey.figures(), { ...required, durable: false });
+  if (best !== undefined && isDurable(best, required)) return;
+  const reads = given.reads ?? levelsThatSurvive(replicas, required);
+  const writes = listDurableLevels(replicas, required, given.writes);
+  if (required.staleness !== undefined) {
+    return surveyEdge(survey, replicas, required, { reads, writes });
+  }
+  const [read, write] = [reads[0], writes[0]];
+  if (read === undefined || write === undefined) return;
+  await survey.measureNew([{ read: { level: read }, write: { level: write } }]);
+}
+
+/** Measures the pairs along the edge between those that are fresh enough and the others. */
+async function surveyEdge(
+  survey: QuorumSurvey,
+  replicas: ByCentre,
+  { staleness }: QuorumWishes,
+  { reads, writes }: Readonly<Record<"reads" | "writes", readonly Level[]>>,
+): Promise<void> {
+  let next: Quorum[] = [];
+  await alongTheEdge(reads, writes, async (quorum) => {
+    next.push(quorum);
+    if (alwaysMeet(replicas, quorum)) return true;
+    // No number of reads shows that none will ever be stale.
+    if (staleness === 0) return false;
+    await survey.measureNew(next);
+    next = [];
+    return survey.isFresh(quorum);
+  });
+  await survey.measureNew(next);
+}
+
+/** Pairs with fast reads: the first promises fresh ones, the second goes on without a centre. */
+const MIXED: readonly Quorum[] = [
+  { read: { level: "LOCAL_QUORUM" }, write: { level: "EACH_QUORUM" } },
+  { read: { level: "LOCAL_QUORUM" }, write: { level: "QUORUM" } },
+];
+
+/** Without a limit for stale reads: each level for both, and pairs that are common. */
+export function usualPairs(
+  replicas: ByCentre,
+  { reads, writes }: GivenLevels,
+): { readonly quorums: readonly Quorum[]; readonly leftOut: readonly string[] } {
+  const all = levelsThatSurvive(replicas, {});
+  if (reads !== undefined || writes !== undefined) {
+    const quorums = (reads ?? all).flatMap((read) => {
+      return (writes ?? all).map((write) => ({ read: { level: read }, write: { level: write } }));
+    });
+    return { quorums, leftOut: [] };
+  }
+  const leftOut: string[] = [];
+  const alike = LEVELS.filter((level) => level !== "ANY").flatMap((level): Quorum[] => {
+    const problem = whyImpossible(replicas, level, "read");
+    if (problem === undefined) return [{ read: { level }, write: { level } }];
+    leftOut.push(problem);
+    return [];
+  });
+  const isOne = Object.keys(replicas).length === 1;
+  return { quorums: isOne ? alike : [...alike, ...MIXED], leftOut };
+}

@@ -1,0 +1,311 @@
+// `ringbench repair DIR --out NEW`: saves what can be read of a damaged data folder into a new one.
+//
+// The new folder is written beside its place under a temporary name, synced, and renamed. So it
+// appears whole or not at all.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Command } from "commander";
+import { z } from "zod";
+import { dataFiles } from "../../../../engines/storage/file-tree.ts";
+import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
+import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
+import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
+import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
+import { formatCount, shellWord } from "../../../../reports/text/format.ts";
+import { DataDir } from "../../../system/data-dir.ts";
+import { checkReadable, warnOfLeftovers } from "../../../system/folders.ts";
+import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { StatusLine } from "../../terminal/status-line.ts";
+import { isClusterFolder } from "../cluster/problems.ts";
+import { hasLoss, type RepairedCluster, repairCluster, vouchersIn } from "./cluster.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench repair data/ycsb --out data/saved
+  $ ringbench repair /var/lib/store --out /var/lib/saved --json
+
+Works for the folder of a ringbench engine, of a node, or of a cluster with all its nodes. Lists
+lost records, and values that may be out of date. Needs memory for all keys, but not for values.
+Exit code 0 if everything was saved; 1 if a record is lost or may be out of date; 2 if nothing could
+be read, and there is no new folder.`;
+
+const ENGINES = STORE_FORMATS.map(({ identity }) => identity.engine);
+
+interface RepairFlags {
+  readonly out?: string;
+  readonly engine?: string;
+  readonly json?: true;
+  readonly schema?: true;
+}
+
+const keysSchema = z.array(z.string());
+
+/**
+ * The document of `--json`, a public format: only additions are allowed. A key is its text, or "0x"
+ * and hexadecimal digits if it is not UTF-8 or begins with "0x" itself.
+ */
+const repairSchema = z.object({
+  schemaVersion: z.literal(1),
+  dir: z.string(),
+  /** The new folder; absent when nothing could be read. */
+  out: z.string().optional(),
+  saved: z.enum(["all", "part", "nothing"]),
+  recordsSaved: z.int(),
+  stores: z.array(z.object({ dir: z.string(), engine: z.string(), recordsSaved: z.int() })),
+  lost: z.array(
+    z.object({
+      file: z.string(),
+      /** Offset in bytes. */
+      offset: z.int(),
+      bytes: z.int(),
+      message: z.string(),
+      /** The number of lost keys that are known, of which `keys` has the first 32 MiB. */
+      keyCount: z.int(),
+      keys: keysSchema,
+      /** Whether other keys may be lost whose names are gone as well. */
+      hasNameless: z.boolean(),
+      /** In a table, lost keys are between these, inclusive. */
+      from: z.string().optional(),
+      to: z.string().optional(),
+    }),
+  ),
+  /** Keys whose values may be older than the last, or that may have been deleted. */
+  older: z.array(z.object({ dir: z.string(), keyCount: z.int(), keys: keysSchema })),
+  /**
+   * Where lost keys are not certain: of `count` other values, which are from before the loss, at
+   * most `atMost` may be older than the last.
+   */
+  suspect: z.array(
+    z.object({ file: z.string(), offset: z.int(), count: z.int(), atMost: z.int() }),
+  ),
+  notes: z.array(z.object({ file: z.string(), message: z.string(), keys: keysSchema.optional() })),
+});
+type RepairDocument = z.input<typeof repairSchema>;
+
+export function repairVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("repair")
+    .argument("[dir]", "the data folder, which is not changed")
+    .option("--out <new>", "the folder to write, which must not exist")
+    .option("--engine <name>", "the engine, if it cannot be detected")
+    .option("--json", "one JSON document on standard output")
+    .option("--schema", "print the JSON Schema of that document, and nothing else")
+    .addHelpText("after", EXAMPLE)
+    .action(async (dir: string | undefined, flags: RepairFlags) => {
+      if (flags.schema) {
+        const schema = z.toJSONSchema(repairSchema, { io: "input" });
+        const title = "What ringbench repair saved";
+        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
+        return;
+      }
+      if (dir === undefined) throw new UsageError("repair needs <dir>, a data folder");
+      if (flags.out === undefined) throw new UsageError("repair needs --out, a new folder");
+      if (flags.engine !== undefined) oneOf("engine for repair", flags.engine, ENGINES);
+      done(await repair(context, dir, flags.out, flags));
+    });
+}
+
+async function repair(
+  context: CliContext,
+  dir: string,
+  out: string,
+  flags: RepairFlags,
+): Promise<Exit> {
+  checkReadable(dir);
+  checkNew(dir, out);
+  const parent = path.dirname(path.resolve(out));
+  const home = deepestFolder(parent);
+  warnOfLeftovers(context, parent);
+  const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
+  const progress = new StatusLine(context);
+  const work = new DataDir(parent);
+  try {
+    const { signal } = interrupt;
+    const temporary = path.join(work.path, "repaired");
+    const onRead = reader(dir, progress);
+    const repairOne = (options: Parameters<typeof repairStore>[0]): Promise<RepairedStore> =>
+      repairStore({ ...options, onRead, signal });
+    const found = await repairFolder(dir, temporary, out, flags.engine, repairOne);
+    const document = documentOf(dir, out, found);
+    if (document.saved !== "nothing") {
+      signal.throwIfAborted();
+      publish(temporary, out, home);
+    }
+    progress.clear();
+    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(document));
+    if (document.saved === "all") return Exit.ok;
+    if (flags.json === true) context.warn(verdict(document));
+    return document.saved === "part" ? Exit.bad : Exit.cannotTell;
+  } catch (error) {
+    if (!interrupt.signal.aborted) throw error;
+    progress.clear();
+    context.warn(`interrupted: ${out} was not written`);
+    return Exit.interrupted;
+  } finally {
+    progress.clear();
+    work.close();
+    interrupt.close();
+  }
+}
+
+/** Throws UsageError when the new folder exists, or would be in the damaged one. */
+function checkNew(dir: string, out: string): void {
+  if (fs.lstatSync(out, { throwIfNoEntry: false }) !== undefined) {
+    throw new UsageError(`--out ${out} exists already: name a new folder`);
+  }
+  if (!fs.existsSync(dir)) return;
+  const home = fs.realpathSync(deepestFolder(path.resolve(out)));
+  const inner = path.relative(fs.realpathSync(dir), home);
+  if (inner.split(path.sep)[0] === ".." || path.isAbsolute(inner)) return;
+  throw new UsageError(`--out ${out} is within ${dir}, which is not to be changed: name another`);
+}
+
+/** The deepest folder on the way to `dir` that exists. */
+function deepestFolder(dir: string): string {
+  let found = dir;
+  while (!fs.existsSync(found)) found = path.dirname(found);
+  return found;
+}
+
+function reader(dir: string, progress: StatusLine): (bytes: number) => void {
+  const isFolder = fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
+  const files = isFolder ? dataFiles(nodeFileSystem, dir) : [];
+  const there = files.reduce((sum, file) => sum + fs.statSync(file).size, 0);
+  let read = 0;
+  return (bytes) => {
+    read += bytes;
+    progress.showRead(read, there);
+  };
+}
+
+async function repairFolder(
+  dir: string,
+  out: string,
+  target: string,
+  engine: string | undefined,
+  repairOne: typeof repairStore,
+): Promise<RepairedCluster> {
+  if (isClusterFolder(dir)) {
+    return await repairCluster({ dir, out, target, engine, repair: repairOne });
+  }
+  const store = await repairOne({ dir, out, ...(engine === undefined ? {} : { engine }) });
+  const [voucher] = hasLoss(store) ? vouchersIn(path.dirname(path.resolve(dir))) : [];
+  const message = "it declares the damaged store intact: repair the folder of the node instead";
+  const notes = voucher === undefined ? [] : [{ file: voucher, message }];
+  return { stores: [{ dir, store }], problems: [], notes };
+}
+
+/** Gives the finished folder its name, durably. `home` is the folder that was there before. */
+function publish(temporary: string, out: string, home: string): void {
+  if (fs.existsSync(out)) throw new UsageError(`--out ${out} was made meanwhile: name another`);
+  fs.renameSync(temporary, out);
+  for (let each = path.dirname(path.resolve(out)); ; each = path.dirname(each)) {
+    nodeFileSystem.syncDirSync(each);
+    if (each === home) return;
+  }
+}
+
+function documentOf(dir: string, out: string, found: RepairedCluster): RepairDocument {
+  const stores = found.stores.map(({ store }) => store);
+  const isWhole = !stores.some(hasLoss) && found.problems.length === 0;
+  const isNothing = !isWhole && stores.every(({ recordsFound }) => recordsFound === 0);
+  return {
+    schemaVersion: 1,
+    dir,
+    ...(isNothing ? {} : { out }),
+    saved: isWhole ? "all" : isNothing ? "nothing" : "part",
+    recordsSaved: stores.reduce((sum, { recordsSaved }) => sum + recordsSaved, 0),
+    stores: found.stores.map(({ dir: each, store: { engine, recordsSaved } }) => {
+      return { dir: each, engine, recordsSaved };
+    }),
+    lost: [
+      ...found.problems.map(({ file, offset, message, cure }) => {
+        const nothing = { bytes: 0, keyCount: 0, keys: [], hasNameless: false };
+        return { file, offset, message: `${message}; ${cure}`, ...nothing };
+      }),
+      ...stores.flatMap(({ losses }) => losses.map(lossOf)),
+    ],
+    older: found.stores
+      .filter(({ store }) => store.older.count > 0)
+      .map(({ dir: each, store }) => ({ dir: each, ...keysOf(store.older) })),
+    suspect: stores.flatMap(({ suspects }) => (suspects === undefined ? [] : [{ ...suspects }])),
+    notes: [
+      ...stores.flatMap(({ notes }) =>
+        notes.map(({ keys, ...note }) => {
+          return keys === undefined ? note : { ...note, keys: keys.map(keyName) };
+        }),
+      ),
+      ...found.notes,
+    ],
+  };
+}
+
+function lossOf({ lost, from, to, ...place }: Loss): RepairDocument["lost"][number] {
+  const bounds = {
+    ...(from === undefined ? {} : { from: keyName(from) }),
+    ...(to === undefined ? {} : { to: keyName(to) }),
+  };
+  return { ...place, ...keysOf(lost), ...bounds };
+}
+
+const keysOf = ({ count, keys }: KeyList) => ({ keyCount: count, keys: keys.map(keyName) });
+
+function keyName(key: Uint8Array): string {
+  const bytes = Buffer.from(key);
+  const text = bytes.toString();
+  const isText = !text.startsWith("0x") && Buffer.from(text).equals(bytes);
+  return isText ? text : `0x${bytes.toString("hex")}`;
+}
+
+function reportText(document: RepairDocument): string {
+  const { lost, older, suspect, notes } = document;
+  const lines = [
+    ...document.stores.map(
+      ({ dir, engine, recordsSaved }) => `${dir}: ${engine}, ${formatCount(recordsSaved)} saved`,
+    ),
+    ...lost.flatMap(lossLines),
+    ...older.flatMap(({ dir, ...keys }) => [
+      `OLDER ${dir}: ${formatCount(keys.keyCount)} values may be older than the last, or deleted`,
+      ...keyLines(keys),
+    ]),
+    ...suspect.map(({ file, offset, count, atMost }) => {
+      const what = `${formatCount(atMost)} of ${formatCount(count)} other values from before it`;
+      return `OLDER ${file}, offset ${offset}: up to ${what} may be older, too`;
+    }),
+    ...notes.map(({ file, message, keys = [] }) => {
+      const names = keyLines({ keyCount: keys.length, keys }).join("");
+      return `note: ${file}: ${message}${names === "" ? "" : `;${names.slice(1)}`}`;
+    }),
+    verdict(document),
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+function lossLines(loss: RepairDocument["lost"][number]): string[] {
+  const { file, offset, message, from, to, hasNameless } = loss;
+  const range =
+    from === undefined && to === undefined
+      ? []
+      : [`  keys from ${from ?? "the first"} to ${to ?? "the last"}`];
+  const nameless = hasNameless ? ["  more keys may be lost, whose names are unknown"] : [];
+  const place = [`LOST ${file}, offset ${offset}`, `  ${message}`];
+  return [...place, ...range, ...keyLines(loss), ...nameless];
+}
+
+const NAMED_MAX = 10;
+
+function keyLines({ keyCount, keys }: { readonly keyCount: number; readonly keys: string[] }) {
+  if (keyCount === 0) return [];
+  const names = keys.slice(0, NAMED_MAX).join(", ");
+  const others = keyCount - Math.min(NAMED_MAX, keys.length);
+  const rest = others === 0 ? "" : ` and ${formatCount(others)} more, which --json lists`;
+  return [`  keys: ${names}${rest}`];
+}
+
+function verdict({ dir, out, saved, recordsSaved }: RepairDocument): string {
+  if (out === undefined) return `nothing could be read of ${dir}`;
+  const where = `${formatCount(recordsSaved)} records are in ${shellWord(out)}`;
+  return saved === "all" ? `all saved: ${where}` : `saved in part: ${where}`;
+}

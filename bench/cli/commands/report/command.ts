@@ -1,0 +1,158 @@
+// `ringbench report DIR...`: rebuilds reports from results, or compares several in one report.
+
+import fs from "node:fs";
+import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { Command } from "commander";
+import { saveDerivedFile, saveFile } from "../../../../engines/storage/save-file.ts";
+import type { HistogramPaths } from "../../../../reports/files/write.ts";
+import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
+import { type FaultResult, parseDocument } from "../../../../reports/model/fault-result.ts";
+import type { Result } from "../../../../reports/model/result.ts";
+import { WorkThread } from "../../../run/worker/work-thread.ts";
+import { checkFolder, resultFile } from "../../../system/folders.ts";
+import { readInput } from "../../../system/input-file.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { claimsExit, claimsTable } from "../../terminal/claims-text.ts";
+import { FAULTS_FILE, saveFaults } from "../engines/fault-report.ts";
+import type { HistogramsTask } from "./histograms-thread.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench report results/2026-01-31T12-00-00Z
+  $ ringbench report before/ after/ --out comparison/
+  $ ringbench report --schema > result.schema.json`;
+
+/** Characters of results from which a thread for histograms/ saves more time than it takes. */
+const THREAD_FROM = 10e6;
+
+interface ReportFlags {
+  readonly out?: string;
+  readonly claims?: string;
+  readonly json?: true;
+  readonly schema?: true;
+}
+
+export function reportVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("report")
+    .argument("[dir...]", "folders of results, or their JSON files")
+    .option("--out <dir>", "folder for the report (default: the folder, when there is one)")
+    .option("--claims <file>", "judge the claims of this experiment file by the result")
+    .option("--json", "one JSON document on standard output: the paths of the files")
+    .option("--schema", "print the JSON Schema of result.json, and nothing else")
+    .addHelpText("after", EXAMPLE)
+    .action(async (dirs: string[], flags: ReportFlags) => {
+      if (flags.schema) {
+        context.out(`${JSON.stringify(resultJsonSchema(), null, 2)}\n`);
+        return;
+      }
+      if (dirs.length === 0) {
+        throw new UsageError("report needs <dir>, a folder with a result.json");
+      }
+      if (dirs.length > 1 && flags.out === undefined) {
+        throw new UsageError("several results need --out DIR for the comparison");
+      }
+      checkFolder("--out", flags.out);
+      const files = dirs.map(documentFile);
+      const found = files.map((file) => readInput(file));
+      const { claims } = flags;
+      const read = found.map((text, i) => parseDocument(text, files[i]!));
+      const documents = await (claims === undefined
+        ? withCurrentMethod(read)
+        : withClaims(read, claims));
+      const texts =
+        claims === undefined ? found : documents.map((each) => `${JSON.stringify(each)}\n`);
+      if (flags.out !== undefined) warnOfOther(context, flags.out, documents, texts[0]!);
+      const out = flags.out ?? path.dirname(files[0]!);
+      const labels = dirs.map((dir) => path.basename(path.resolve(dir)));
+      const paths = await write(out, documents, texts, labels, (file, text) => {
+        // The only copy of a result stays as it is, also where a person has formatted it.
+        const isSource = files.length === 1 && path.resolve(file) === path.resolve(files[0]!);
+        if (!isSource) saveFile(file, text);
+      });
+      for (const result of documents) {
+        if (claims === undefined || result.kind === "faults") continue;
+        if (!flags.json) context.out(`${claimsTable(result).join("\n")}\n`);
+        done(claimsExit(result));
+      }
+      context.out(flags.json ? `${JSON.stringify(paths)}\n` : `${paths.html}\n`);
+    });
+}
+
+/** The stored text of a result does not change: only what is derived from it does. */
+async function withCurrentMethod(documents: readonly (Result | FaultResult)[]) {
+  if (documents.every((each) => each.kind === "faults" || !each.claims)) return documents;
+  const { updateClaims } = await import("../../../methods/experiment/claims.ts");
+  return documents.map((each) => (each.kind === "faults" ? each : updateClaims(each)));
+}
+
+/** Rejects with UsageError for a file without claims, and for those that do not fit the results. */
+async function withClaims(
+  documents: readonly (Result | FaultResult)[],
+  file: string,
+): Promise<Result[]> {
+  const { judgeByRows } = await import("../../../methods/experiment/claims.ts");
+  const { inFile } = await import("../../../spec/experiment-input.ts");
+  const text = readInput(file);
+  return inFile(file, () =>
+    documents.map((document) => {
+      if (document.kind === "faults") throw new UsageError("--claims is for results with figures");
+      return { ...document, claims: judgeByRows(text, document.rows) };
+    }),
+  );
+}
+
+/** Also finds what `engines --suite faults` has left in a folder. */
+function documentFile(given: string): string {
+  const faults = path.join(given, FAULTS_FILE);
+  const isFaults = fs.existsSync(faults) && !fs.existsSync(path.join(given, "result.json"));
+  return isFaults ? faults : resultFile(given);
+}
+
+/** Throws UsageError for several documents, if one of them is of `engines --suite faults`. */
+async function write(
+  out: string,
+  documents: readonly (Result | FaultResult)[],
+  texts: readonly string[],
+  labels: string[],
+  save: typeof saveFile,
+) {
+  const faults = documents.find((each) => each.kind === "faults");
+  if (faults === undefined) {
+    const options = documents.length > 1 ? { labels } : {};
+    const copy = (file: string, result: Result) => save(file, texts[documents.indexOf(result)]!);
+    const results = documents as Result[];
+    const size = texts.reduce((sum, text) => sum + text.length, 0);
+    if (size < THREAD_FROM) return writeReport(out, results, [copy, saveDerivedFile], options);
+    const thread = WorkThread.take<HistogramsTask, never, HistogramPaths>(
+      new URL("./histograms-thread.ts", import.meta.url),
+    );
+    const histograms = () => thread.run({ out, texts });
+    return writeReport(out, results, [copy, saveDerivedFile], options, histograms).finally(() =>
+      thread.close(),
+    );
+  }
+  if (documents.length === 1) return saveFaults(out, faults, save);
+  const which = labels[documents.indexOf(faults)];
+  throw new UsageError(
+    `${which} is of --suite faults and cannot be compared; name it alone, or test all engines in ` +
+      "one run: ringbench engines --suite faults --engines A,B",
+  );
+}
+
+/** Warns in one line when the report replaces that of another result. */
+function warnOfOther(
+  context: CliContext,
+  out: string,
+  results: readonly (Result | FaultResult)[],
+  text: string,
+): void {
+  const file = path.join(out, "result.json");
+  if (!fs.existsSync(file)) return;
+  const isAlone = results.length === 1 && results[0]!.kind !== "faults";
+  const held = isAlone ? readInput(file) : "";
+  if (isAlone && (held === text || isDeepStrictEqual(JSON.parse(held), results[0]))) return;
+  const what = isAlone ? "another result, which is replaced" : "a result, whose report is replaced";
+  context.warn(`--out ${out} held ${what}; to keep both, name a new folder`);
+}

@@ -1,0 +1,87 @@
+// `ringbench settings [ENGINE...]`: prints the settings and profiles that engines declare.
+
+import { Command } from "commander";
+import {
+  declaredProfiles,
+  declaredSettings,
+  malformedDeclaration,
+} from "../../../../engines/declarations.ts";
+import type { EngineModule } from "../../../../engines/engine.ts";
+import { settingDefault } from "../../../../engines/options.ts";
+import { engineNames, loadEngine } from "../../../../engines/registry.ts";
+import { parseBytes } from "../../../spec/numbers.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { profileWords, settingDefaultText, settingRangeText, settingValueText } from "./text.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench settings
+  $ ringbench settings lsm rocksdb --cache 1GiB
+  $ ringbench settings docs/examples/tiny-engine.ts --json
+
+Give a setting with --setting ENGINE.NAME=VALUE. \`ringbench choose --try\` measures the profiles.`;
+
+interface SettingsFlags {
+  readonly cache: string;
+  readonly json?: true;
+}
+
+export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): Command {
+  return new Command("settings")
+    .argument("[engines...]", "names, or paths of your own modules (default: all names)")
+    .option("--cache <size>", "the cache, which some defaults and profiles follow", "32MiB")
+    .option("--json", "one JSON document on standard output")
+    .addHelpText("after", EXAMPLE)
+    .action(async (given: readonly string[], flags: SettingsFlags) => {
+      const cacheBytes = parseBytes("--cache", flags.cache, { min: 0 });
+      const modules: EngineModule[] = [];
+      for (const name of given.length > 0 ? given : engineNames()) {
+        modules.push(await loadFor(name, cacheBytes));
+      }
+      if (flags.json) {
+        const engines = modules.map((module) => documentOf(module, cacheBytes));
+        context.out(`${JSON.stringify({ cacheBytes, engines })}\n`);
+        return;
+      }
+      const title = `Defaults and profiles for ${settingValueText("Bytes", cacheBytes)} of cache`;
+      const parts = modules.map((module) => linesOf(module, cacheBytes).join("\n"));
+      context.out(`${[title, ...parts].join("\n\n").replaceAll("`", "")}\n`);
+    });
+}
+
+/** Loading checks the declarations of a user's module only for the default cache. */
+async function loadFor(name: string, cacheBytes: number): Promise<EngineModule> {
+  const module = await loadEngine(name);
+  const wrong = malformedDeclaration(module, cacheBytes);
+  if (wrong === undefined) return module;
+  throw new UsageError(`engine ${name} with a cache of ${cacheBytes} bytes: ${wrong}`);
+}
+
+function documentOf(module: EngineModule, cacheBytes: number) {
+  const settings = Object.entries(declaredSettings(module, cacheBytes)).map(([name, spec]) => {
+    return [name, { ...spec, default: settingDefault(spec) }];
+  });
+  return {
+    name: module.name,
+    description: module.description,
+    settings: Object.fromEntries(settings),
+    profiles: declaredProfiles(module, cacheBytes),
+  };
+}
+
+function linesOf(module: EngineModule, cacheBytes: number): string[] {
+  const lines = [`${module.name}: ${module.description}`];
+  const specs = Object.entries(declaredSettings(module, cacheBytes));
+  if (specs.length === 0) lines.push("  declares no settings");
+  for (const [name, spec] of specs) {
+    const range = settingRangeText(name, spec);
+    lines.push(`  ${name}: ${spec.meaning}`, `      default  ${settingDefaultText(name, spec)}`);
+    if (range !== "") lines.push(`      range    ${range}`);
+  }
+  for (const profile of declaredProfiles(module, cacheBytes)) {
+    lines.push(`  profile ${profile.name}: ${profileWords(profile).join(" ")}`);
+    lines.push(`      ${profile.why}`);
+  }
+  return lines;
+}

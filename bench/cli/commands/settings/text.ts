@@ -1,0 +1,42 @@
+// The settings and profiles of an engine in words, for `ringbench settings` and docs/settings.md.
+
+import type { EngineProfile, SettingSpec } from "../../../../engines/engine.ts";
+import { settingDefault } from "../../../../engines/options.ts";
+import { formatCount } from "../../../../reports/text/format.ts";
+
+const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
+
+/** A size is exact, in the largest unit that divides it, so that it can be typed again. */
+export function settingValueText(name: string, value: boolean | number | string): string {
+  if (typeof value !== "number") return `\`${value}\``;
+  if (!Number.isInteger(value)) return String(value);
+  if (!name.endsWith("Bytes") || value === 0) return formatCount(value);
+  const power = UNITS.findLastIndex((_, i) => value % 1024 ** i === 0);
+  return `${formatCount(value / 1024 ** power)} ${UNITS[power]}`;
+}
+
+/** The default for the cache of the declaration, and how it follows from others. */
+export function settingDefaultText(name: string, spec: SettingSpec): string {
+  const value = settingValueText(name, settingDefault(spec));
+  const { defaultText = value } = spec;
+  return defaultText.split(";")[0] === value ? defaultText : `${value} (${defaultText})`;
+}
+
+/** Empty for a boolean or a module without a note. */
+export function settingRangeText(name: string, spec: SettingSpec): string {
+  const text = (value: number | string) => settingValueText(name, value);
+  const parts = [
+    ...(spec.kind === "integer" ? [`${text(spec.min)} to ${text(spec.max)}`] : []),
+    ...(spec.kind === "choice" ? [spec.values.map(text).join(" or ")] : []),
+    ...(spec.rangeNote ? [spec.rangeNote] : []),
+  ];
+  return parts.join("; ");
+}
+
+/** Each setting as commands take it: `blockBytes=16KiB`. */
+export function profileWords({ settings }: EngineProfile): string[] {
+  return Object.entries(settings).map(([name, value]) => {
+    if (typeof value !== "number") return `${name}=${value}`;
+    return `${name}=${settingValueText(name, value).replaceAll(/[ ,]/g, "")}`;
+  });
+}

@@ -1,0 +1,395 @@
+// `ringbench sim`: runs a cluster with faults in virtual time, reproducible by seed, and checks it.
+
+import fs from "node:fs";
+import path from "node:path";
+import { Command } from "commander";
+import { z } from "zod";
+import type { Scenario } from "../../../../cluster/simulation/scenario.ts";
+import { SCENARIOS } from "../../../../cluster/simulation/scenarios.ts";
+import { type KeptPart, keepAll } from "../../../../cluster/simulation/shrink.ts";
+import { drawPlan, type SimulationResult } from "../../../../cluster/simulation/simulate.ts";
+import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { captureEnvironment } from "../../../doctor/environment.ts";
+import { makeResult } from "../../../measure/result.ts";
+import { saveReport } from "../../../run/save-report.ts";
+import { WorkThread } from "../../../run/worker/work-thread.ts";
+import { parseCount, parseIndexes, parseTimeIn } from "../../../spec/numbers.ts";
+import { checkFolder } from "../../../system/folders.ts";
+import { readInput } from "../../../system/input-file.ts";
+import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { onlyFlags, type SimDocument, simDocument, simJsonSchema, simText } from "./document.ts";
+import type { SimNote, SimTask } from "./thread.ts";
+
+/**
+ * The history of a seed is kept until it is judged, and the memory and time of judges grow with its
+ * square. This limit takes about a gigabyte and a minute in the busiest scenario.
+ */
+const MINUTES_MAX = 30;
+
+/** Longer reports are hard to read. */
+const ROWS_MAX = 12;
+
+const MS_PER_MINUTE = 60_000;
+const HOURS_PER_YEAR = 24 * 365.25;
+const PROGRESS_EVERY_NS = 5e9;
+
+const EXAMPLE = `
+Scenarios:
+${SCENARIOS.map(scenarioText).join("\n")}
+
+Examples:
+  $ ringbench sim --seed 7
+  $ ringbench sim --seeds 100 --scenario register --minutes 2 --json
+  $ ringbench sim --seeds 100 --first-seed 101
+  $ ringbench sim --seeds 12 --plant ack-before-durable
+  $ ringbench sim --scenario lost-actor-state --seeds 20 --plant no-epochs
+  $ ringbench sim --scenario cap
+  $ ringbench sim --scenario scale-out --seeds 3 --out report
+  $ ringbench sim --seeds 1000 --ledger results/ledger.jsonl
+  $ ringbench sim --scenario register --histories h && \\
+      ringbench check-history h/history-1.jsonl --model register --format jsonl
+
+Exit code 1 if a guarantee was violated. The same seed gives the same run and the same digest on
+every machine. Each violation is printed with the command that repeats it, and with one that
+repeats the smallest part that still fails.`;
+
+interface SimFlags {
+  readonly seed?: string;
+  readonly seeds?: string;
+  readonly firstSeed?: string;
+  readonly scenario: string;
+  readonly minutes: string;
+  readonly plant?: string;
+  readonly shrink: string;
+  readonly onlyFaults?: string;
+  readonly onlyOperations?: string;
+  readonly histories?: string;
+  readonly ledger?: string;
+  readonly out?: string;
+  readonly json?: true;
+  readonly schema?: true;
+}
+
+export function simVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("sim")
+    .option("--seed <n>", "the seed to run (default: 1)")
+    .option("--seeds <n>", "number of seeds, starting with 1")
+    .option("--first-seed <n>", "with --seeds: the first one")
+    .option("--scenario <name>", "what is run", SCENARIOS[0]!.name)
+    .option("--minutes <n>", `virtual minutes of faults per seed, up to ${MINUTES_MAX}`, "1")
+    .option("--plant <bug>", "enable a bug of the scenario, to test the checks")
+    .option("--shrink <n>", "maximum number of runs to reduce a failure", "200")
+    .option("--only-faults <index,...>", "only these faults of the seed: 0,3-7 or none")
+    .option("--only-operations <index,...>", "only these operations of the seed")
+    .option("--histories <dir>", "write the client history of each seed, for check-history")
+    .option("--ledger <file>", "run seeds that are missing in this file, and add them")
+    .option("--out <dir>", `write a report of the first ${ROWS_MAX} seeds over time`)
+    .option("--json", "one JSON document on standard output")
+    .option("--schema", "print the JSON Schema of that document, and nothing else")
+    .addHelpText("after", EXAMPLE)
+    .action(async (flags: SimFlags) => {
+      if (flags.schema) {
+        context.out(`${JSON.stringify(simJsonSchema(), null, 2)}\n`);
+        return;
+      }
+      done(await sim(context, flags));
+    });
+}
+
+async function sim(context: CliContext, flags: SimFlags): Promise<Exit> {
+  const names = SCENARIOS.map(({ name }) => name);
+  const name = oneOf("--scenario", flags.scenario, names);
+  const scenario = SCENARIOS.find((it) => it.name === name)!;
+  const planted = plantedOf(scenario, flags.plant);
+  const minutes = minutesOf(flags.minutes);
+  const ledger = ledgerOf(flags);
+  const { firstSeed, seeds } = seedsOf(flags, ledger?.nextSeed(name, minutes));
+  const kept = keptOf(flags, scenario, { firstSeed, seeds, minutes });
+  const shrinkAttemptsMax = parseCount("--shrink", flags.shrink, { min: 0, max: 1_000_000 });
+  checkHistories(flags.histories, firstSeed, seeds);
+  const task: SimTask = {
+    ...{ scenario: name, firstSeed, seeds, minutes, planted, kept, shrinkAttemptsMax },
+    histories: flags.histories,
+    rowsMax: flags.out === undefined ? 0 : ROWS_MAX,
+  };
+  checkFolder("--out", flags.out);
+  const startedAtMs = wallClockMs();
+  const startNs = context.clock.now();
+  const { result, rows } = await runSimulation(context, task);
+  const realSeconds = (context.clock.now() - startNs) / 1e9;
+  const command = `${context.program} sim --scenario ${name} --minutes ${minutes}`;
+  const planting = planted === undefined ? "" : ` --plant ${planted}`;
+  const only = kept === undefined ? "" : onlyFlags(kept);
+  const around = { realSeconds, command, flags: `${planting}${only}`, task };
+  const document = simDocument(scenario, result, around);
+  context.out(flags.json ? `${JSON.stringify(document)}\n` : simText(document));
+  ledger?.add(document);
+  if (flags.out !== undefined) {
+    const page = await saveSimReport(context, flags.out, rows, document, startedAtMs);
+    context.warn(`report: ${page}`);
+  }
+  if (ledger !== undefined) context.stderr.write(`${ledger.text(name)}\n`);
+  if (document.partial) return Exit.interrupted;
+  if (document.violations.length > 0) return Exit.bad;
+  if (document.operations > 0) return Exit.ok;
+  context.warn("nothing to judge: no client sent a request");
+  return Exit.cannotTell;
+}
+
+/** The first signal ends the simulation after the current work, the second ends the process. */
+async function runSimulation(
+  context: CliContext,
+  task: SimTask,
+): Promise<{ readonly result: SimulationResult; readonly rows: readonly Row[] }> {
+  const thread = WorkThread.take<SimTask, SimNote, SimulationResult>(
+    new URL("./thread.ts", import.meta.url),
+    "the run did not fit in memory; take fewer --minutes, and more --seeds instead",
+  );
+  const interrupt = new Interrupt(context);
+  const progress = new SimProgress(context, task);
+  const rows: Row[] = [];
+  try {
+    const result = await thread.run(task, interrupt.signal, (note) => {
+      if (note.kind === "row") rows.push(note.row);
+      else progress.tell(note);
+    });
+    thread.release();
+    return { result, rows };
+  } catch (error) {
+    await thread.close();
+    throw error;
+  } finally {
+    progress.close();
+    interrupt.close();
+  }
+}
+
+function minutesOf(text: string): number {
+  const minutes = parseTimeIn("min", "--minutes", text, { min: 0.01 });
+  if (minutes <= MINUTES_MAX) return minutes;
+  throw new UsageError(
+    `--minutes ${text}: at most ${MINUTES_MAX} for one seed, since the checks keep its whole ` +
+      "history in memory; run more --seeds instead",
+  );
+}
+
+function ledgerOf({ ledger, seed, firstSeed, plant, ...rest }: SimFlags): SimLedger | undefined {
+  if (ledger === undefined) return undefined;
+  const others = [seed, firstSeed, plant, rest.onlyFaults, rest.onlyOperations];
+  if (others.every((flag) => flag === undefined)) return new SimLedger(ledger);
+  throw new UsageError("--ledger takes whole seeds that it chooses: give --seeds, how many");
+}
+
+/** @param next default for the first seed of several */
+function seedsOf(
+  { seed, seeds, firstSeed }: SimFlags,
+  next = 1,
+): { firstSeed: number; seeds: number } {
+  if (seeds === undefined) {
+    if (firstSeed !== undefined) throw new UsageError("--first-seed needs --seeds: how many");
+    return { firstSeed: parseCount("--seed", seed ?? `${next}`, { min: 0 }), seeds: 1 };
+  }
+  if (seed !== undefined) {
+    throw new UsageError("--seed runs one seed and --seeds many: give one of them");
+  }
+  const count = parseCount("--seeds", seeds, { min: 1, max: 10_000_000 });
+  const max = Number.MAX_SAFE_INTEGER - count;
+  const first = parseCount("--first-seed", firstSeed ?? `${next}`, { min: 0, max });
+  return { firstSeed: first, seeds: count };
+}
+
+function plantedOf(scenario: Scenario, name: string | undefined): string | undefined {
+  if (name === undefined) return undefined;
+  const names = scenario.bugs.map((bug) => bug.name);
+  const others = SCENARIOS.filter(({ bugs }) => bugs.some((bug) => bug.name === name));
+  if (names.includes(name) || others.length === 0) return oneOf("--plant", name, names);
+  const all = others.map((other) => other.name).join(" or ");
+  const message = `--plant ${name} is not a bug of ${scenario.name}: add --scenario ${all}`;
+  throw new UsageError(message);
+}
+
+/** Throws UsageError for an index outside the plan of the seed. */
+function keptOf(
+  { onlyFaults, onlyOperations }: SimFlags,
+  scenario: Scenario,
+  { firstSeed, seeds, minutes }: Pick<SimTask, "firstSeed" | "seeds" | "minutes">,
+): KeptPart | undefined {
+  if (onlyFaults === undefined && onlyOperations === undefined) return undefined;
+  if (seeds > 1) throw new UsageError("--only-faults and --only-operations need one --seed");
+  const all = keepAll(drawPlan(scenario, new Random(firstSeed), minutes));
+  const pick = (flag: string, text: string | undefined, of: readonly number[]) => {
+    if (text === undefined) return of;
+    const indexes = parseIndexes(flag, text);
+    const last = indexes.at(-1) ?? -1;
+    if (last < of.length) return indexes;
+    const has = `the plan of seed ${firstSeed} has ${of.length}, numbered from 0`;
+    throw new UsageError(`${flag} names ${last}, but ${has}: --minutes and --scenario as printed?`);
+  };
+  return {
+    faults: pick("--only-faults", onlyFaults, all.faults),
+    operations: pick("--only-operations", onlyOperations, all.operations),
+  };
+}
+
+function scenarioText({ name, description, bugs }: Scenario): string {
+  const lines = [`  ${name}: ${description}`];
+  for (const bug of bugs) lines.push(`    --plant ${bug.name}: ${bug.description}`);
+  return lines.join("\n");
+}
+
+/** Throws UsageError when the folder cannot be written to, or has files of another run. */
+function checkHistories(dir: string | undefined, firstSeed: number, seeds: number): void {
+  if (dir === undefined) return;
+  checkFolder("--histories", dir);
+  for (const name of fs.existsSync(dir) ? fs.readdirSync(dir) : []) {
+    const seed = Number(/^history-(\d+)\.jsonl$/.exec(name)?.[1] ?? -1);
+    if (seed < firstSeed || seed >= firstSeed + seeds) continue;
+    const file = path.join(dir, name);
+    throw new UsageError(`--histories: ${file} is there already: choose another, or remove it`);
+  }
+}
+
+/** Prints violations and occasional progress to standard error. */
+class SimProgress {
+  readonly #context: CliContext;
+  readonly #task: SimTask;
+  #reached = { seed: 0, virtualMs: 0 };
+  #shownMs = 0;
+  #cancel: () => void;
+
+  constructor(context: CliContext, task: SimTask) {
+    this.#context = context;
+    this.#task = task;
+    this.#cancel = this.#later();
+  }
+
+  tell(note: Exclude<SimNote, { readonly kind: "row" }>): void {
+    if (note.kind === "time") this.#reached = note;
+    else if (note.kind === "attempt") this.#line(note.line);
+    else if (note.kind === "seed") this.#line(`${note.done} of ${this.#task.seeds} seeds`);
+    else {
+      for (const checker of note.checkers) {
+        this.#context.warn(`seed ${note.seed}: ${checker} is violated`);
+      }
+    }
+  }
+
+  close(): void {
+    this.#cancel();
+  }
+
+  #later(): () => void {
+    return this.#context.timer.after(PROGRESS_EVERY_NS, () => {
+      this.#show();
+      this.#cancel = this.#later();
+    });
+  }
+
+  #show(): void {
+    const { seed, virtualMs } = this.#reached;
+    const { firstSeed, seeds, minutes } = this.#task;
+    if (virtualMs === 0) return;
+    // Virtual time stands still while judges run.
+    const doing = virtualMs === this.#shownMs ? ", checking the history" : "";
+    this.#shownMs = virtualMs;
+    const reached = (virtualMs / MS_PER_MINUTE).toFixed(2);
+    const at =
+      virtualMs <= minutes * MS_PER_MINUTE
+        ? `at ${reached} of ${minutes} virtual minutes`
+        : `after its ${minutes} virtual minutes, waiting for the last answers`;
+    const place = seeds === 1 ? "" : ` (${seed - firstSeed + 1} of ${seeds})`;
+    this.#line(`seed ${seed}${place}: ${at}${doing}`);
+  }
+
+  #line(text: string): void {
+    this.#context.stderr.write(`${text}\n`);
+  }
+}
+
+/**
+ * Writes the report of `--out`, with one row per seed that shows faults and operations. Returns the
+ * path of its page; throws EngineError when it cannot be written.
+ */
+function saveSimReport(
+  context: CliContext,
+  out: string,
+  rows: readonly Row[],
+  document: SimDocument,
+  startedAtMs: number,
+): Promise<string> {
+  const { scenario, firstSeed, seeds, minutes, envelope, partial } = document;
+  const result = makeResult({
+    ...{ kind: "sim", title: `Simulation: ${scenario}`, startedAtMs, argv: context.argv },
+    ...{ seed: firstSeed, environment: captureEnvironment(out), skipped: [], rows, partial },
+    config: { scenario, firstSeed, seeds, minutes, ...envelope },
+  });
+  return saveReport(out, result);
+}
+
+const runSchema = z.object({
+  scenario: z.string(),
+  minutes: z.number(),
+  firstSeed: z.int(),
+  seeds: z.int(),
+  virtualHours: z.number(),
+  operations: z.int(),
+  digest: z.string(),
+  violations: z.array(z.object({ checker: z.string(), seed: z.int() })),
+});
+type LedgerRun = z.infer<typeof runSchema>;
+
+/**
+ * A log of all simulation runs, one line each. The next run continues after the seeds in it, so
+ * that nightly runs always cover new seeds.
+ */
+class SimLedger {
+  readonly #file: string;
+  readonly #runs: LedgerRun[];
+
+  /** A missing file counts as empty. @throws UsageError with the number of an invalid line */
+  constructor(file: string) {
+    this.#file = file;
+    checkFolder("--ledger", path.dirname(file));
+    const text = fs.existsSync(file) ? readInput(file) : "";
+    const lines = text.split("\n");
+    this.#runs = lines.flatMap((line, i) => (line === "" ? [] : [readRun(line, file, i + 1)]));
+  }
+
+  /** The first seed that the scenario has not yet run with this many minutes. */
+  nextSeed(scenario: string, minutes: number): number {
+    const same = this.#runs.filter((it) => it.scenario === scenario && it.minutes === minutes);
+    return Math.max(1, ...same.map(({ firstSeed, seeds }) => firstSeed + seeds));
+  }
+
+  /** Writes the run to the file at once, except for seeds that an interrupt left out. */
+  add(document: SimDocument): void {
+    const { scenario, minutes, firstSeed, seeds, virtualHours, operations, digest } = document;
+    if (seeds === 0) return;
+    const violations = document.violations.map(({ checker, seed }) => ({ checker, seed }));
+    const run = { scenario, minutes, firstSeed, seeds, virtualHours, operations, digest };
+    this.#runs.push({ ...run, violations });
+    fs.appendFileSync(this.#file, `${JSON.stringify({ ...run, violations })}\n`);
+  }
+
+  text(scenario: string): string {
+    const runs = this.#runs.filter((it) => it.scenario === scenario);
+    const hours = runs.reduce((sum, { virtualHours }) => sum + virtualHours, 0);
+    const violations = runs.reduce((sum, run) => sum + run.violations.length, 0);
+    const percent = ((100 * hours) / HOURS_PER_YEAR).toFixed(2);
+    const of = `in ${runs.length} run${runs.length === 1 ? "" : "s"}, ${percent} % of a year`;
+    const found = `${violations} violation${violations === 1 ? "" : "s"}`;
+    return `ledger      ${hours.toFixed(1)} virtual hours ${of}; ${found}`;
+  }
+}
+
+function readRun(line: string, file: string, number: number): LedgerRun {
+  try {
+    return runSchema.parse(JSON.parse(line));
+  } catch {
+    throw new UsageError(`${file}:${number} is no line of a ledger: give another --ledger file`);
+  }
+}

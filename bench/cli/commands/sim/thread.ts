@@ -1,0 +1,166 @@
+// The thread on which `ringbench sim` runs its seeds, since a judge may block it for seconds.
+
+import fs from "node:fs";
+import path from "node:path";
+import type { HistoryEvent, HistoryFunction } from "../../../../cluster/checking/history.ts";
+import type { SeedOutcome } from "../../../../cluster/simulation/outcome.ts";
+import { SCENARIOS } from "../../../../cluster/simulation/scenarios.ts";
+import type { KeptPart } from "../../../../cluster/simulation/shrink.ts";
+import {
+  type ShrinkAttempt,
+  type SimulationResult,
+  simulate,
+} from "../../../../cluster/simulation/simulate.ts";
+import { systemClock } from "../../../../engines/storage/machine.ts";
+import { succeededOf } from "../../../../reports/analysis/latencies.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { OperationKind } from "../../../../workloads/workload.ts";
+import { Recorder } from "../../../measure/recorder.ts";
+import { latenciesOf } from "../../../measure/result.ts";
+import { Outcome } from "../../../measure/target.ts";
+import { serveTasks } from "../../../run/worker/work-thread.ts";
+import { ringbenchVersion } from "../../../system/package-info.ts";
+
+export interface SimTask {
+  /** Name of a scenario. */
+  readonly scenario: string;
+  readonly firstSeed: number;
+  readonly seeds: number;
+  readonly minutes: number;
+  readonly planted: string | undefined;
+  readonly kept: KeptPart | undefined;
+  readonly shrinkAttemptsMax: number;
+  /** Folder for the histories of clients. */
+  readonly histories: string | undefined;
+  /** Number of seeds, from the first, that get a row in the report. */
+  readonly rowsMax: number;
+}
+
+/** Messages of the thread during a run. */
+export type SimNote =
+  | { readonly kind: "violated"; readonly seed: number; readonly checkers: readonly string[] }
+  | { readonly kind: "attempt"; readonly line: string }
+  | { readonly kind: "seed"; readonly done: number }
+  | { readonly kind: "time"; readonly seed: number; readonly virtualMs: number }
+  | { readonly kind: "row"; readonly row: Row };
+
+const KINDS: Readonly<Record<HistoryFunction, OperationKind>> = {
+  get: OperationKind.read,
+  put: OperationKind.update,
+  cas: OperationKind.readModifyWrite,
+  delete: OperationKind.delete,
+};
+const BEAT_NS = 1e8;
+
+/** Only every tenth run of the search for a smaller plan is reported, and every tenth seed. */
+const SHOWN_EVERY = 10;
+
+serveTasks<SimTask, SimNote, SimulationResult>((task, { signal, tell }) => {
+  const { scenario, firstSeed, seeds, minutes, planted, kept, shrinkAttemptsMax, histories } = task;
+  let done = 0;
+  return simulate({
+    scenario: SCENARIOS.find(({ name }) => name === scenario)!,
+    seeds: Array.from({ length: seeds }, (_, i) => firstSeed + i),
+    minutes,
+    ...(planted === undefined ? {} : { planted }),
+    ...(kept === undefined ? {} : { kept }),
+    shrinkAttemptsMax,
+    randomOf: (seed) => new Random(seed),
+    onSeed: (seed, outcome) => {
+      const { verdicts, history } = outcome;
+      if (done < task.rowsMax) tell({ kind: "row", row: seedRow(scenario, seed, outcome) });
+      if (histories !== undefined) writeHistory(histories, seed, history);
+      const broken = verdicts.filter(({ violations }) => violations.length > 0);
+      if (broken.length > 0) {
+        tell({ kind: "violated", seed, checkers: broken.map(({ checker }) => checker) });
+      }
+      if (++done % SHOWN_EVERY === 0 && seeds > 1) tell({ kind: "seed", done });
+    },
+    onAttempt: (attempt) => {
+      if (attempt.attempts % SHOWN_EVERY !== 0) return;
+      tell({ kind: "attempt", line: attemptLine(attempt, shrinkAttemptsMax) });
+    },
+    onTime: (seed, virtualMs) => tell({ kind: "time", seed, virtualMs }),
+    now: () => systemClock.now(),
+    isInterrupted: () => signal.aborted,
+  });
+});
+
+/** Shows progress of the search for a smaller plan, which may take many runs. */
+function attemptLine(
+  { seed, checker, attempts, plan, isFailing }: ShrinkAttempt,
+  attemptsMax: number,
+): string {
+  const size = `${plan.faults.length} faults and ${plan.operations.length} operations`;
+  const what = isFailing ? "still fails" : "does not fail";
+  const of = `run ${attempts} of at most ${attemptsMax}`;
+  return `seed ${seed}: ${checker} with ${size} ${what}, ${of}`;
+}
+
+/** Writes one event per line, in the format of `check-history --format jsonl`. */
+function writeHistory(dir: string, seed: number, history: readonly HistoryEvent[]): void {
+  fs.mkdirSync(dir, { recursive: true });
+  const lines = history.map((event) => `${JSON.stringify(event)}\n`);
+  // "wx" refuses to overwrite a file that another run created in the meantime.
+  fs.writeFileSync(path.join(dir, `history-${seed}.jsonl`), lines.join(""), { flag: "wx" });
+}
+
+/** One operation, with times in nanoseconds since the start of the run. */
+interface Asked {
+  readonly kind: OperationKind;
+  readonly outcome: Outcome;
+  readonly sentNs: number;
+  readonly doneNs: number;
+}
+
+/**
+ * Converts the history of a seed to a row of a result, so that reports can show operations over
+ * virtual time, with faults and events below.
+ */
+function seedRow(scenario: string, seed: number, seen: SeedOutcome): Row {
+  const { history, timeline = [], virtualMs } = seen;
+  const asked = askedOf(history);
+  const options = { latency: true, openLoop: false, startNs: 0, notFoundFails: false };
+  const recorder = new Recorder(options);
+  let beatNs = BEAT_NS;
+  for (const { kind, outcome, sentNs, doneNs } of asked) {
+    for (; beatNs <= doneNs; beatNs += BEAT_NS) recorder.beat(beatNs);
+    recorder.record(kind, outcome, sentNs, sentNs, doneNs);
+  }
+  const recording = recorder.finish(virtualMs * 1e6);
+  const { operations, elapsedNs, latencyNs: _, latencies: __, errorSamples, ...rest } = recording;
+  const succeeded = succeededOf(recording);
+  const sessions = new Set(history.map(({ session, process }) => session ?? process));
+  return {
+    ...{ engine: "cluster", engineVersion: ringbenchVersion(), benchmark: `seed ${seed}`, run: 1 },
+    ...{ durability: "group", records: new Set(history.map(({ key }) => key)).size, operations },
+    ...{ concurrency: Math.max(1, sessions.size), valueBytes: 0, cacheBytes: 0, elapsedNs },
+    loop: { kind: "closed", clients: Math.max(1, sessions.size) },
+    opsPerSec: elapsedNs > 0 ? (succeeded * 1e9) / elapsedNs : 0,
+    ...latenciesOf(recording),
+    ...{ ...rest, succeeded, partial: false },
+    notes: [`scenario ${scenario} in virtual time: rates are those that clients asked at`],
+    events: timeline.map((event) => ({ ...event })),
+    stats: { ...seen.faultsByKind },
+  };
+}
+
+/** Completed operations, ordered by their end. */
+function askedOf(history: readonly HistoryEvent[]): Asked[] {
+  const open = new Map<number, HistoryEvent>();
+  const asked: Asked[] = [];
+  for (const event of history) {
+    if (event.type === "invoke") {
+      open.set(event.process, event);
+      continue;
+    }
+    const begin = open.get(event.process);
+    if (begin === undefined) continue;
+    open.delete(event.process);
+    const outcome = event.type === "ok" ? Outcome.ok : Outcome.error;
+    const times = { sentNs: begin.time, doneNs: event.time };
+    asked.push({ kind: KINDS[event.f], outcome, ...times });
+  }
+  return asked.sort((a, b) => a.doneNs - b.doneNs);
+}

@@ -1,0 +1,206 @@
+// `ringbench stores`: starts other databases on this machine, and removes from any of them
+// what ringbench wrote there.
+
+import { Command } from "commander";
+import { DURABILITIES } from "../../../../engines/engine.ts";
+import { oneLine } from "../../../../reports/text/plain-text.ts";
+import { parseCount } from "../../../spec/numbers.ts";
+import { Lacking, STORE_CASES } from "../../../stores/served/conformance.ts";
+import { clearSpace, type StoreUse } from "../../../stores/served/served-store.ts";
+import { serveCommands } from "../../../stores/served/server-control.ts";
+import {
+  LOCAL_KINDS,
+  LOCAL_STORES,
+  type LocalKind,
+  type LocalShape,
+  type LocalStore,
+} from "../../../stores/served/start-local.ts";
+import { parseStoreAddress } from "../../../stores/served/store-kinds.ts";
+import type { StoreError } from "../../../system/store-error.ts";
+import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import { withoutPasswords } from "../../../system/without-passwords.ts";
+import type { CliContext } from "../../context.ts";
+import { YCSB_SPACE } from "../../flags/store-address.ts";
+import { Interrupt } from "../../terminal/interrupt.ts";
+import { sleepUntil } from "../cluster/up.ts";
+import { CommandedServers, faultCommands } from "./faults.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench stores up redis --replicas 1 --dir servers
+  $ ringbench stores up redis --nodes 3 --replicas 1 --dir cluster
+  $ ringbench ycsb load --store redis://127.0.0.1:7401 --preset workloada
+  $ ringbench stores kill redis-2 --dir servers
+  $ ringbench stores clear --store redis://127.0.0.1:7401`;
+
+const WATCH_EVERY_MS = 200;
+
+interface UpFlags {
+  readonly nodes?: string;
+  readonly replicas?: string;
+  readonly dir: string;
+  readonly durability: string;
+  readonly download?: true;
+  readonly keep?: true;
+  readonly json?: true;
+}
+
+/** Throws UsageError for a shape that the store cannot have. */
+function shapeOf(name: LocalStore, { nodes, replicas, keep }: UpFlags): LocalShape {
+  const { nodes: count, replicasMax, misfit }: LocalKind = LOCAL_KINDS[name];
+  if (replicas !== undefined && replicasMax === 0) {
+    throw new UsageError(`${name} has no --replicas: each of its --nodes has all records`);
+  }
+  const shape: LocalShape = {
+    nodes: parseCount("--nodes", nodes ?? `${count.default}`, { min: 1, max: count.max }),
+    replicas: parseCount("--replicas", replicas ?? "0", { min: 0, max: replicasMax }),
+    durability: "os",
+    keeps: keep === true,
+  };
+  const reason = misfit?.(shape);
+  if (reason !== undefined) throw new UsageError(reason);
+  return shape;
+}
+
+export function storesVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  const verb = new Command("stores").helpCommand(false).addHelpText("after", EXAMPLE);
+  verb.addCommand(upCommand(context));
+  for (const command of faultCommands(context)) verb.addCommand(command);
+  verb.addCommand(clearCommand(context));
+  verb.addCommand(conformCommand(context, done));
+  return verb;
+}
+
+function upCommand(context: CliContext): Command {
+  return new Command("up")
+    .description("start the servers of a database on this machine, and stop them on Ctrl-C")
+    .argument("<store>", `${LOCAL_STORES.join(", ")}; its programs must be on the PATH`)
+    .option(
+      "--nodes <n>",
+      "servers that accept writes (default: 1; etcd, cassandra 3); 3 of redis are a cluster",
+    )
+    .option("--replicas <n>", "replicas of each, for redis and postgres (default: 0)")
+    .requiredOption("--dir <dir>", "a new folder for their data, or one kept by --keep")
+    .option("--durability <level>", DURABILITIES.join(", "), "os")
+    .option("--download", "fetch Cassandra, 70 MB, from Maven Central if it is not here")
+    .option("--keep", "keep the data at the end")
+    .option("--json", "one line when all serve: {address, servers: [name]}")
+    .addHelpText("after", EXAMPLE)
+    .action(async (name: string, flags: UpFlags) => {
+      await serve(context, oneOf("store", name, LOCAL_STORES), flags);
+    });
+}
+
+async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Promise<void> {
+  const durability = oneOf("durability", flags.durability, DURABILITIES);
+  const shape = { ...shapeOf(name, flags), durability, downloads: flags.download === true };
+  const warn = (): void => context.warn("stopping the servers");
+  const interrupt = new Interrupt({ warn, clock: context.clock });
+  try {
+    const servers = await LOCAL_KINDS[name].start(flags.dir, shape, context);
+    const commanded = new CommandedServers(context, flags.dir, servers);
+    const endCommands = await openCommands(context, flags.dir, commanded);
+    try {
+      const { address, names } = servers;
+      if (flags.json) context.out(`${JSON.stringify({ address, servers: names })}\n`);
+      else context.out(`${names.join(", ")}: all serve. Ctrl-C ends them.\n--store ${address}\n`);
+      while (!interrupt.signal.aborted) {
+        commanded.tellChanges();
+        await sleepUntil(context, WATCH_EVERY_MS, interrupt.signal);
+      }
+    } finally {
+      endCommands();
+      await servers.close();
+    }
+  } finally {
+    interrupt.close();
+  }
+}
+
+/** Resolves to what closes them. Without commands the servers are of use all the same. */
+async function openCommands(
+  context: CliContext,
+  dir: string,
+  commanded: CommandedServers,
+): Promise<() => void> {
+  try {
+    return await serveCommands(dir, (command) => commanded.carryOut(command));
+  } catch (error) {
+    const what = `\`stores kill\` and the like cannot reach these servers`;
+    context.warn(`${what} (${(error as Error).message}): take a --dir with a shorter path`);
+    return () => {};
+  }
+}
+
+interface ClearFlags {
+  readonly store: string;
+  readonly space: string;
+}
+
+function clearCommand(context: CliContext): Command {
+  return new Command("clear")
+    .description("remove only what ringbench wrote to a database")
+    .requiredOption("--store <address>", "as for ycsb load: redis://HOST:PORT")
+    .option("--space <name>", "what to remove: all under ringbench:NAME", YCSB_SPACE)
+    .action((flags: ClearFlags) => clear(context, flags));
+}
+
+async function clear(context: CliContext, { store: address, space }: ClearFlags): Promise<void> {
+  if (!/^[a-z\d-]+$/i.test(space)) {
+    throw new UsageError('--space is a name of letters, digits and "-"');
+  }
+  const store = await connect(address, { space, isHurt: true });
+  const place = withoutPasswords(address);
+  try {
+    const wasThere = await clearSpace(store, { space, place });
+    const what = wasThere ? `removed ringbench:${space}` : `there is no ringbench:${space}`;
+    context.out(`${place}: ${what}\n`);
+  } finally {
+    await store.close();
+  }
+}
+
+async function connect(address: string, use: Partial<StoreUse>) {
+  const { kind, url } = await parseStoreAddress(address);
+  const levels = { read: kind.reads[0]!, write: kind.writes[0]! };
+  return kind.connect(url, { space: YCSB_SPACE, ...levels, clients: 1, scans: false, ...use });
+}
+
+interface ConformFlags {
+  readonly store: string;
+  readonly scans: boolean;
+}
+
+function conformCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("conform")
+    .description("test whether your own adapter keeps the contract")
+    .requiredOption("--store <module#address>", "its module and a store: ./mine.ts#mine://HOST")
+    .option("--no-scans", "skip the tests of scans")
+    .action(async (flags: ConformFlags) => done(await conform(context, flags)));
+}
+
+/** Each case has a space of its own, which it removes. */
+async function conform(context: CliContext, { store, scans }: ConformFlags): Promise<Exit> {
+  let failed = 0;
+  for (const { name, needs, run } of STORE_CASES) {
+    if (needs === "scans" && !scans) {
+      context.out(`-     ${name}: without scans\n`);
+      continue;
+    }
+    try {
+      await run({ connect: (use) => connect(store, use) });
+      context.out(`pass  ${name}\n`);
+    } catch (error) {
+      if (error instanceof Lacking) {
+        context.out(`-     ${name}: ${error.message}\n`);
+        continue;
+      }
+      failed++;
+      const { code, message } = error as StoreError;
+      // Nothing else can be tried at such an address.
+      if (code === "STORE_ADDRESS" || code === "STORE_UNREACHABLE") throw error;
+      context.out(`FAIL  ${name}\n      ${withoutPasswords(oneLine(message))}\n`);
+    }
+  }
+  return failed === 0 ? Exit.ok : Exit.bad;
+}

@@ -1,0 +1,134 @@
+// `ringbench stores kill`, `pause`, `resume`, `restart` and `promote`: faults of the servers that
+// `stores up` has started. That process owns them. So it carries the commands out, and tells its
+// own user about them.
+
+import { Command } from "commander";
+import { shellWord } from "../../../../reports/text/format.ts";
+import { knownNames, quoted } from "../../../../workloads/nearest.ts";
+import type { LocalServers } from "../../../stores/served/local-servers.ts";
+import { type ServerCommand, sendCommand } from "../../../stores/served/server-control.ts";
+import { StoreError } from "../../../system/store-error.ts";
+import type { CliContext } from "../../context.ts";
+
+interface Action {
+  readonly help: string;
+  /** The server's state afterwards, for the line that the command prints. */
+  readonly done: string;
+  readonly run: (servers: LocalServers, name: string) => Promise<void>;
+}
+
+const ACTIONS: Readonly<Record<string, Action>> = {
+  kill: {
+    help: "kill a server, like kill -9",
+    done: "is killed",
+    run: (servers, name) => servers.kill(name),
+  },
+  pause: {
+    help: "freeze a server; its connections stay open",
+    done: "is paused",
+    run: (servers, name) => servers.pause(name),
+  },
+  resume: {
+    help: "resume a paused server",
+    done: "goes on",
+    run: (servers, name) => servers.goOn(name),
+  },
+  restart: {
+    help: "restart a server, after a clean shutdown if it runs",
+    done: "runs again",
+    run: (servers, name) => servers.restart(name),
+  },
+  promote: {
+    help: "fail over to a replica, or make a member the leader",
+    done: "takes the writes",
+    run: (servers, name) => servers.promote(name),
+  },
+};
+
+export function faultCommands(context: CliContext): Command[] {
+  return Object.entries(ACTIONS).map(([action, { help }]) => {
+    return new Command(action)
+      .description(help)
+      .argument("<name>", "the server, as `stores up` names it: redis-2")
+      .requiredOption("--dir <dir>", "the folder that `stores up` was given")
+      .action(async (name: string, { dir }: { readonly dir: string }) => {
+        context.out(`${await sendCommand(dir, { action, name })}\n`);
+      });
+  });
+}
+
+/** The servers of `stores up`, and what its user knows of them. */
+export class CommandedServers {
+  readonly #context: CliContext;
+  readonly #dir: string;
+  readonly #servers: LocalServers;
+  readonly #down = new Set<string>();
+  readonly #paused = new Set<string>();
+  /** Those with a command under way. */
+  readonly #busy = new Set<string>();
+
+  constructor(context: CliContext, dir: string, servers: LocalServers) {
+    this.#context = context;
+    this.#dir = dir;
+    this.#servers = servers;
+  }
+
+  /** Tells which servers have ended, or run again, without a command. */
+  tellChanges(): void {
+    for (const name of this.#servers.names) {
+      const isDown = !this.#servers.isRunning(name);
+      if (isDown === this.#down.has(name) || this.#busy.has(name)) continue;
+      this.#note(name);
+      const what = isDown ? `has ended; ${this.#restartOf(name)}` : "runs again";
+      this.#context.warn(`${name} ${what}`);
+    }
+  }
+
+  /** Resolves to what was done. Rejects with StoreError when it cannot be done. */
+  async carryOut({ action, name }: ServerCommand): Promise<string> {
+    const reason = this.#whyNot(action, name);
+    if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
+    const { run, done } = ACTIONS[action]!;
+    const { address } = this.#servers;
+    this.#busy.add(name);
+    try {
+      await run(this.#servers, name);
+    } finally {
+      this.#busy.delete(name);
+      this.#note(name);
+    }
+    if (action === "pause") this.#paused.add(name);
+    else if (action !== "promote") this.#paused.delete(name);
+    if (action === "restart" && this.#down.has(name)) {
+      const why = "its data is older than that of the primary, which is unreachable";
+      throw new StoreError("STORE_UNREACHABLE", `${name} stays down: ${why}; restart that first`);
+    }
+    const now = this.#servers.address;
+    const line = `${name} ${done}${now === address ? "" : `: --store ${now}`}`;
+    this.#context.warn(line);
+    return line;
+  }
+
+  #whyNot(action: string, name: string): string | undefined {
+    const { names } = this.#servers;
+    if (!Object.hasOwn(ACTIONS, action))
+      return `these servers do not support ${quoted(action)}: start them again`;
+    if (!names.includes(name)) return `no server ${quoted(name)} here; ${knownNames(name, names)}`;
+    if (this.#busy.has(name)) return `${name} is busy with another command: wait until it ends`;
+    if (action === "restart" || action === "promote") return undefined;
+    if (!this.#servers.isRunning(name)) return `${name} is down already; ${this.#restartOf(name)}`;
+    if (action === "pause" && this.#paused.has(name)) return `${name} is paused already`;
+    if (action === "resume" && !this.#paused.has(name)) return `${name} is not paused`;
+    return undefined;
+  }
+
+  #note(name: string): void {
+    if (this.#servers.isRunning(name)) this.#down.delete(name);
+    else this.#down.add(name);
+  }
+
+  #restartOf(name: string): string {
+    const { program } = this.#context;
+    return `\`${program} stores restart ${name} --dir ${shellWord(this.#dir)}\` starts it again`;
+  }
+}

@@ -1,0 +1,205 @@
+// `ringbench verify DIR`: checks a data folder completely without changing it.
+
+import { Command } from "commander";
+import { z } from "zod";
+import {
+  type FolderNote,
+  type FolderProblem,
+  type FolderReport,
+  verifyFolder,
+} from "../../../engines/verify/verify-folder.ts";
+import { formatBytes, formatCount } from "../../../reports/text/format.ts";
+import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
+import { checkReadable } from "../../system/folders.ts";
+import { Exit, UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+import { StatusLine } from "../terminal/status-line.ts";
+import { markOf } from "./cluster/folder.ts";
+import { clusterProblems, isClusterFolder, storesWithin } from "./cluster/problems.ts";
+
+const EXAMPLE = `
+Examples:
+  $ ringbench verify results/ycsb/hashlog
+  $ ringbench verify /var/lib/store --json
+
+Works for the folder of a ringbench engine, of a node, or of a cluster with all its nodes. Lists
+every damaged file, with the first damage in it. \`ringbench repair\` salvages the rest, and lists
+all losses. Memory use does not depend on the size of the folder.
+Exit code 1 if there is damage.`;
+
+interface VerifyFlags {
+  readonly json?: true;
+  readonly schema?: true;
+}
+
+/** The document of `--json`, a public format: only additions are allowed. */
+const verifySchema = z.object({
+  schemaVersion: z.literal(1),
+  dir: z.string(),
+  engine: z.string(),
+  format: z.int(),
+  clean: z.boolean(),
+  filesChecked: z.int(),
+  recordsChecked: z.int(),
+  bytesChecked: z.int(),
+  /** Absent for a damaged store, which is not scanned. */
+  liveRecords: z.int().optional(),
+  /** Stores of a cluster; the other figures are their sums. */
+  stores: z
+    .array(
+      z.object({
+        dir: z.string(),
+        engine: z.string(),
+        clean: z.boolean(),
+        recordsChecked: z.int(),
+      }),
+    )
+    .optional(),
+  problems: z.array(
+    z.object({
+      file: z.string(),
+      /** Offset in bytes. */
+      offset: z.int(),
+      message: z.string(),
+      cure: z.string(),
+    }),
+  ),
+  /** Observations that are not damage: a torn tail, files that nothing refers to. */
+  notes: z.array(z.object({ file: z.string(), message: z.string() })),
+});
+
+export function verifyVerb(context: CliContext, done: (exit: Exit) => void): Command {
+  return new Command("verify")
+    .argument("[dir]", "the data folder")
+    .option("--json", "one JSON document on standard output")
+    .option("--schema", "print the JSON Schema of that document, and nothing else")
+    .addHelpText("after", EXAMPLE)
+    .action(async (dir: string | undefined, flags: VerifyFlags) => {
+      if (flags.schema) {
+        const schema = z.toJSONSchema(verifySchema, { io: "input" });
+        const title = "What ringbench verify found";
+        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
+        return;
+      }
+      if (dir === undefined) throw new UsageError("verify needs <dir>, a data folder");
+      done(await verify(context, dir, flags));
+    });
+}
+
+async function verify(context: CliContext, dir: string, flags: VerifyFlags): Promise<Exit> {
+  checkReadable(dir);
+  const progress = new StatusLine(context);
+  let report: VerifiedFolder;
+  try {
+    const check = (each: string) => {
+      const onProgress = progress.showRead.bind(progress);
+      return verifyFolder({ dir: each, onProgress });
+    };
+    report = isClusterFolder(dir) ? await verifyCluster(dir, check) : await check(dir);
+  } finally {
+    progress.clear();
+  }
+  const { liveRecords, stores, ...rest } = report;
+  const document: z.input<typeof verifySchema> = {
+    schemaVersion: 1,
+    dir,
+    clean: report.problems.length === 0,
+    ...rest,
+    ...(liveRecords === undefined ? {} : { liveRecords }),
+    ...(stores === undefined ? {} : { stores: [...stores] }),
+    problems: [...report.problems],
+    notes: [...report.notes],
+  };
+  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(dir, report));
+  if (document.clean) return Exit.ok;
+  // The last line of the text already contains the verdict.
+  if (flags.json === true) context.warn(`${dir} is ${verdict(report)}`);
+  return Exit.bad;
+}
+
+function verdict({ problems }: FolderReport): string {
+  const count = problems.length;
+  return count === 0 ? "clean" : `damaged: ${formatCount(count)} problem${count === 1 ? "" : "s"}`;
+}
+
+function reportText(dir: string, report: VerifiedFolder): string {
+  const { engine, format, filesChecked, recordsChecked, bytesChecked, liveRecords } = report;
+  const live = liveRecords === undefined ? "" : `, ${formatCount(liveRecords)} of them live`;
+  const lines = [
+    `${dir}: ${engine}, format ${format}`,
+    `${formatCount(filesChecked)} file${filesChecked === 1 ? "" : "s"}, ` +
+      `${formatCount(recordsChecked)} record${recordsChecked === 1 ? "" : "s"}${live}, ` +
+      `${formatBytes(bytesChecked)} checked`,
+    ...(report.stores ?? []).map(storeLine),
+    ...report.problems.flatMap(problemLines),
+    ...report.notes.map(noteLine),
+    verdict(report),
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+function storeLine({ dir, engine, clean, recordsChecked }: VerifiedStore): string {
+  const verdict = clean ? "clean" : "damaged";
+  return `${dir}: ${engine}, ${formatCount(recordsChecked)} records, ${verdict}`;
+}
+
+function problemLines({ file, offset, message, cure }: FolderProblem): string[] {
+  return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  cure: ${cure}`];
+}
+
+function noteLine({ file, message }: FolderNote): string {
+  return `note: ${file}: ${message}`;
+}
+
+interface VerifiedStore {
+  readonly dir: string;
+  readonly engine: string;
+  readonly clean: boolean;
+  readonly recordsChecked: number;
+}
+
+/** The figures are sums over `stores`, which is absent for a single engine. */
+interface VerifiedFolder extends FolderReport {
+  readonly stores?: readonly VerifiedStore[];
+}
+
+/**
+ * Checks the folder of a cluster: its ring, and every store of every node.
+ *
+ * @param check checks the folder of one store; its errors are thrown.
+ */
+async function verifyCluster(
+  dir: string,
+  check: (dir: string) => Promise<FolderReport>,
+): Promise<VerifiedFolder> {
+  const stores: VerifiedStore[] = [];
+  const mark = markOf(dir);
+  const filesChecked = mark === undefined ? 0 : 1;
+  const sum = { filesChecked, recordsChecked: 0, bytesChecked: 0, liveRecords: 0 };
+  const problems = clusterProblems(dir);
+  const notes: FolderReport["notes"][number][] = [];
+  for (const each of storesWithin(dir)) {
+    const report = await check(each);
+    const { engine, recordsChecked } = report;
+    stores.push({ dir: each, engine, clean: report.problems.length === 0, recordsChecked });
+    sum.filesChecked += report.filesChecked;
+    sum.recordsChecked += recordsChecked;
+    sum.bytesChecked += report.bytesChecked;
+    sum.liveRecords += report.liveRecords ?? 0;
+    problems.push(...report.problems);
+    notes.push(...report.notes);
+  }
+  const liveRecords = problems.length === 0 ? sum.liveRecords : undefined;
+  const checked = mark === undefined ? "all stores" : "the ring and the stores of all nodes";
+  const message = `${checked} were checked; a node checks the rest when it starts`;
+  notes.push({ file: dir, message });
+  return {
+    engine: mark ?? "cluster",
+    format: CLUSTER_FORMAT,
+    ...sum,
+    liveRecords,
+    problems,
+    notes,
+    stores,
+  };
+}

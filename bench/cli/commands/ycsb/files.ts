@@ -1,0 +1,156 @@
+// The output of `ycsb` in YCSB's own formats: figures, histogram files and status lines.
+
+import { saveFile } from "../../../../engines/storage/save-file.ts";
+import { ycsbJsonArray, ycsbMeasurements, ycsbText } from "../../../../reports/files/ycsb-text.ts";
+import { decodeBase64 } from "../../../../reports/hdr/codec.ts";
+import { Histogram } from "../../../../reports/hdr/histogram.ts";
+import { formatLogHeader, formatLogInterval } from "../../../../reports/hdr/interval-log.ts";
+import type { Interval, Row } from "../../../../reports/model/result.ts";
+import type { ClientProperties } from "../../../../workloads/ycsb/core-settings.ts";
+import type { Progress } from "../../../measure/loop.ts";
+import type { OperationStatus } from "../../../measure/series.ts";
+
+/** Names what tells a run from others as YCSB's text would, which has no such lines. */
+export function factorLines({ factors = {} }: Row): string {
+  const lines = Object.entries(factors).map(([name, value]) => {
+    return `[OVERALL], ${name[0]!.toUpperCase()}${name.slice(1)}, ${value}\n`;
+  });
+  return lines.join("");
+}
+
+/** The figures of a run in the format of the selected exporter. */
+export function ycsbFigures(row: Row, client: ClientProperties): string {
+  const options = { percentiles: client.percentiles, interval: client.measurementInterval };
+  switch (client.exporter) {
+    case "text":
+      return ycsbText(row, options);
+    case "json-array":
+      return `${ycsbJsonArray(row, options)}\n`;
+    case "json":
+      return ycsbMeasurements(row, options)
+        .map(({ metric, measurement, value }) => JSON.stringify({ metric, measurement, value }))
+        .map((line) => `${line}\n`)
+        .join("");
+  }
+}
+
+/**
+ * Writes `<path><operation>.hdr` for each operation, with intervals in microseconds, by the clocks
+ * of `measurementInterval`. The intervals are those of the recorder, while YCSB's are as long as
+ * those of its status lines.
+ */
+export function writeYcsbHistograms(row: Row, client: ClientProperties, startedAtMs: number): void {
+  const { measurementInterval: clocks, histogramOutputPath: pathPrefix } = client;
+  const names = new Set(row.intervals.flatMap((each) => Object.keys(each.serviceHistograms ?? {})));
+  for (const name of names) {
+    const service = (interval: Interval) => interval.serviceHistograms?.[name];
+    // In closed loop, operations are due when they are sent, so both times are equal.
+    const response = (interval: Interval) =>
+      interval.responseHistograms?.[name] ?? service(interval);
+    const files: [string, (interval: Interval) => string | undefined][] = [];
+    if (clocks !== "intended") files.push([name, service]);
+    if (clocks === "intended") files.push([name, response]);
+    if (clocks === "both") files.push([`Intended-${name}`, response]);
+    for (const [label, encoded] of files) {
+      const text = logText(row, label, startedAtMs, encoded);
+      saveFile(`${pathPrefix}${label}.hdr`, text);
+    }
+  }
+}
+
+function logText(
+  row: Row,
+  label: string,
+  startTimeMs: number,
+  encodedOf: (interval: Interval) => string | undefined,
+): string {
+  const comments = [`[Logging for: ${label}]`];
+  const lines = [formatLogHeader({ comments, startTimeMs, baseTimeMs: startTimeMs })];
+  for (const interval of row.intervals) {
+    const encoded = encodedOf(interval);
+    if (encoded === undefined || interval.warmup) continue;
+    const startSeconds = interval.startMs / 1000;
+    const endSeconds = startSeconds + interval.durationMs / 1000;
+    const histogram = inMicroseconds(decodeBase64(encoded));
+    lines.push(formatLogInterval({ startSeconds, endSeconds, histogram }));
+  }
+  return lines.join("");
+}
+
+function inMicroseconds(histogram: Histogram): Histogram {
+  const scaled = new Histogram();
+  for (const { lowestValue, highestValue, count } of histogram.recordedCells()) {
+    scaled.recordCount(Math.floor((lowestValue + highestValue) / 2000), count);
+  }
+  return scaled;
+}
+
+// YCSB's status line shows the figures since the previous one, in microseconds
+
+const PERCENTILES = [50, 90, 99, 99.9, 99.99] as const;
+
+/** @param nowMs milliseconds since the epoch, printed in local time like YCSB. */
+export function ycsbStatusLine(
+  label: string,
+  nowMs: number,
+  progress: Progress,
+  operations: readonly OperationStatus[],
+): string {
+  const seconds = Math.trunc(progress.elapsedNs / 1e9);
+  const rate = formatRate(progress.opsPerSec);
+  const parts = [
+    `${label}${timestamp(nowMs)} ${seconds} sec: ${progress.finished} operations; `,
+    `${rate} current ops/sec; `,
+    remaining(progress),
+    ...operations.map(block),
+  ];
+  return parts.join("").trimEnd();
+}
+
+/** Formats like Java's DecimalFormat("#.##"). */
+function formatRate(opsPerSec: number): string {
+  return String(Number(opsPerSec.toFixed(2)));
+}
+
+function timestamp(ms: number): string {
+  const date = new Date(ms);
+  const two = (value: number) => String(value).padStart(2, "0");
+  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
+  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+  return `${day} ${time}:${String(date.getMilliseconds()).padStart(3, "0")}`;
+}
+
+function remaining(progress: Progress): string {
+  const { finished, total, elapsedNs } = progress;
+  if (total === 0 || finished === 0) return "";
+  const seconds = Math.ceil(((total - finished) * elapsedNs) / finished / 1e9);
+  const units = [
+    [86_400, "day"],
+    [3600, "hour"],
+    [60, "minute"],
+  ] as const;
+  const words: string[] = [];
+  let rest = seconds;
+  for (const [size, unit] of units) {
+    const count = Math.floor(rest / size);
+    rest -= count * size;
+    if (count > 0) words.push(`${count} ${unit}${count === 1 ? "" : "s"}`);
+  }
+  if (words.length === 0 || rest > 0) words.push(`${rest} second${rest === 1 ? "" : "s"}`);
+  return `est completion in ${words.join(" ")} `;
+}
+
+function block({ operation, histogram }: OperationStatus): string {
+  const us = (ns: number) => Math.trunc(ns / 1000);
+  const values = histogram.valuesAtPercentiles(PERCENTILES);
+  const percentiles = PERCENTILES.map((percentile, i) => `${percentile}=${us(values[i]!)}`);
+  const mean = Number((histogram.mean / 1000).toFixed(2));
+  const facts = [
+    `Count=${histogram.totalCount}`,
+    `Max=${us(histogram.max)}`,
+    `Min=${us(histogram.min)}`,
+    `Avg=${mean}`,
+    ...percentiles,
+  ];
+  return `[${operation}: ${facts.join(", ")}] `;
+}

@@ -1,0 +1,44 @@
+// Connects to a running cluster as the flags of `cluster-address.ts` say.
+
+import { ChannelCredentials } from "@grpc/grpc-js";
+import { clientCredentials, type Identity } from "../../../cluster/transport/grpc/access.ts";
+import {
+  type Connection,
+  type ConnectOptions,
+  connect,
+} from "../../../cluster/transport/grpc/connect.ts";
+import { realWorld } from "../../stores/real-runtime.ts";
+import { readInput } from "../../system/input-file.ts";
+import { UsageError } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+import { type AddressFlags, addressesOf, TOKEN_VARIABLE } from "./cluster-address.ts";
+
+/** @throws UsageError */
+export function credentialsOf({ tls }: AddressFlags) {
+  const token = process.env[TOKEN_VARIABLE];
+  const given = token === undefined ? {} : { token };
+  if (tls === undefined) return { credentials: ChannelCredentials.createInsecure(), ...given };
+  return { credentials: clientCredentials(identityOf(tls)), ...given };
+}
+
+/** Reads the files of `--tls`. @throws UsageError */
+export function identityOf(tls: string): Identity {
+  const files = tls.split(",");
+  if (files.length !== 3) throw new UsageError(`--tls ${tls}: give three files, ca,cert,key`);
+  const [ca, cert, key] = files.map((file) => readInput(file));
+  return { ca: ca!, cert: cert!, key: key! };
+}
+
+/** Rejects with the errors of `connect`, and with UsageError. */
+export function connectTo(
+  context: CliContext,
+  flags: AddressFlags,
+  onPeer?: ConnectOptions["onPeer"],
+): Promise<Connection> {
+  const world = realWorld(`client-${process.pid}`, context);
+  const addresses = addressesOf(flags);
+  return connect(
+    { ...world, turns: context.timer },
+    { addresses, ...credentialsOf(flags), ...(onPeer && { onPeer }) },
+  );
+}

@@ -1,0 +1,118 @@
+// Advice for a pasted YCSB command: what its bindings and flags are called here.
+//
+// The launcher bin/ycsb of github.com/brianfrankcooper/YCSB lists the bindings and the flags. It
+// takes `COMMAND BINDING [FLAGS]`, and passes the binding's class to the Java client as `-db`.
+
+import { engineNames } from "../../../engines/registry.ts";
+import { quoted } from "../../../workloads/nearest.ts";
+import { PRESETS } from "../../../workloads/ycsb/presets.ts";
+
+interface Binding {
+  /** Matches its name, its Java class, and the prefix of its properties. */
+  readonly name: RegExp;
+  readonly flags: string;
+}
+
+const BINDINGS: readonly Binding[] = [
+  { name: /redis|valkey/i, flags: "--store redis://HOST:6379 (--store redis starts a server)" },
+  {
+    name: /cassandra|scylla/i,
+    flags: "--store cassandra://HOST:9042 (--store cassandra starts a server)",
+  },
+  {
+    name: /jdbc|postgre/i,
+    flags: "--store postgres://USER@HOST:5432/DATABASE (--store postgres starts a server)",
+  },
+  { name: /etcd/i, flags: "--store etcd://HOST:2379 (--store etcd starts a server)" },
+  { name: /rocksdb/i, flags: "--engine rocksdb --dir DIR" },
+  // BasicDB stores nothing.
+  { name: /^basic$|\.BasicDB$/i, flags: "--engine null" },
+];
+
+const ANY_STORE = "--store ADDRESS for a database, or --engine NAME for an embedded engine";
+
+/** Explains a binding, given by its name (`ycsb load redis`) or by its class (`-db CLASS`). */
+export function explainBinding(given: string): string {
+  if (PRESETS.some(({ name }) => name === given)) return `a workload is named as --preset ${given}`;
+  const own = engineNames().includes(given) ? `--engine ${given} --dir DIR` : undefined;
+  const flags = BINDINGS.find(({ name }) => name.test(given))?.flags ?? own;
+  if (flags !== undefined) return `ringbench has flags instead of YCSB's bindings: use ${flags}`;
+  const what = `ringbench has no equivalent of a YCSB binding ${quoted(given)}`;
+  return `${what}: give ${ANY_STORE}, or write an adapter (docs/own-store.md)`;
+}
+
+/** Properties of the Cassandra and JDBC bindings that do not begin with the binding's name. */
+const CONNECTION = /^(?:hosts|port|db\.(?:driver|url|user|passwd))$/;
+
+/** Returns advice for a property that configures a binding, and undefined for any other. */
+export function explainBindingProperty(property: string): string | undefined {
+  const [, prefix = ""] = /^(\w+)\./.exec(property) ?? [];
+  const known = BINDINGS.find(({ name }) => name.test(prefix))?.flags;
+  const flags = known ?? (CONNECTION.test(property) ? "--store ADDRESS" : undefined);
+  if (flags === undefined) return undefined;
+  if (property.endsWith("consistencylevel")) {
+    return `property ${quoted(property)} is --read-level or --write-level here`;
+  }
+  // The text is the same for all properties of a binding, so that it can be printed once.
+  const which = known === undefined ? "hosts, port and db.*" : `${prefix}.*`;
+  return `the properties ${which} are for a binding of YCSB: leave them out, and use ${flags}`;
+}
+
+const NO_JAVA = "it configures YCSB's Java process, and has no equivalent: leave it out";
+const PHASES = "YCSB's phases are `ringbench ycsb load` and `ringbench ycsb run`";
+
+/** These flags, named without dashes, do not exist in `ringbench ycsb`. */
+const FLAGS_IN_YCSB: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    cp: NO_JAVA,
+    "jvm-args": NO_JAVA,
+    load: PHASES,
+    run: PHASES,
+    t: PHASES,
+    db: PHASES,
+    records: "use -p recordcount=N",
+    recordcount: "use -p recordcount=N",
+    operations: "use -p operationcount=N",
+    operationcount: "use -p operationcount=N",
+    clients: "use -threads",
+    rate: "use -target",
+  }),
+);
+
+/** Our flags for YCSB's flags and properties, in the commands other than `ycsb`. */
+const FLAGS_ELSEWHERE: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    target: "--rate",
+    recordcount: "--records",
+    operationcount: "--operations",
+    threadcount: "--clients",
+    maxexecutiontime: "--time",
+  }),
+);
+
+/**
+ * Returns advice for an unknown flag that comes from YCSB, and undefined for any other.
+ *
+ * @param commandName as `engines` or `ycsb run`
+ * @param known the flags of that command
+ */
+export function explainYcsbFlag(
+  commandName: string,
+  flag: string,
+  known: readonly string[],
+): string | undefined {
+  const name = flag.replace(/^--?/, "");
+  if (commandName.startsWith("ycsb")) return FLAGS_IN_YCSB.get(name);
+  const ours = FLAGS_ELSEWHERE.get(name);
+  if (ours !== undefined && known.includes(ours)) return `YCSB's ${name} is ${ours} here`;
+  const isMeasuring = ["ringbench", "engines", "run"].includes(commandName);
+  if (!isMeasuring || !["-P", "-p", "-s", "-load"].includes(flag)) return undefined;
+  return `it is a flag of YCSB, and ${PHASES}`;
+}
+
+/** Returns advice for an unknown subcommand that comes from YCSB, and undefined for any other. */
+export function explainYcsbCommand(commandName: string, given: string): string | undefined {
+  if (commandName === "ringbench" && given === "load") return PHASES;
+  if (commandName !== "ycsb" || given !== "shell") return undefined;
+  return "YCSB's shell has no equivalent; `ringbench get`, `put` and `scan` work on a cluster";
+}

@@ -1,0 +1,245 @@
+// The common end of measuring verbs: prints the result, writes the report, returns the exit code.
+
+import { computedTables, measuredOf } from "../../../reports/analysis/computed.ts";
+import { coresLines, isTooShort } from "../../../reports/analysis/cores.ts";
+import {
+  type ComparisonSet,
+  comparisonSets,
+  type Group,
+  labelResults,
+  spread,
+  subjectsOf,
+} from "../../../reports/analysis/groups.ts";
+import { isAllFailed, rateOf } from "../../../reports/analysis/latencies.ts";
+import { type Metric, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import { describeProblems, findGroupProblem } from "../../../reports/analysis/problems.ts";
+import { mixedAnswer } from "../../../reports/analysis/same-work.ts";
+import {
+  chooseRankingMetric,
+  overallVerdict,
+  setVerdict,
+} from "../../../reports/analysis/verdict.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import {
+  alignCells,
+  formatCount,
+  formatNanoseconds,
+  formatRate,
+} from "../../../reports/text/format.ts";
+import { judgements } from "../../../reports/text/judgements.ts";
+import { oneLine } from "../../../reports/text/plain-text.ts";
+import { leftOutWords, shortStoreNames } from "../../../reports/text/store-names.ts";
+import { reportWarnings } from "../../../reports/text/warnings.ts";
+import { failureOf } from "../../run/failure.ts";
+import { Exit } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
+import { claimsExit, claimsTable } from "./claims-text.ts";
+import { histogramText } from "./histogram-text.ts";
+import { statsLine } from "./stats-line.ts";
+
+interface Conclusion {
+  readonly result: Result;
+  /** The error that ended the run early, except for an interrupt. */
+  readonly failure: unknown;
+  readonly interrupted: boolean;
+  /** Whether every requested engine is optional and not installed. */
+  readonly isAllAbsent: boolean;
+  readonly json: boolean;
+  /** Whether to print the latencies of each row below the table. */
+  readonly histogram?: boolean;
+  /** Lines of advice below the table; the default is none. */
+  readonly advice?: readonly string[];
+  /** Folder for the report; undefined for none. */
+  readonly out: string | undefined;
+}
+
+export async function conclude(context: CliContext, conclusion: Conclusion): Promise<Exit> {
+  const { result, failure, interrupted, out } = conclusion;
+  if (conclusion.json) context.out(`${JSON.stringify(result)}\n`);
+  else if (result.rows.length > 0) {
+    context.out(`${resultTable(result)}\n`);
+    for (const line of conclusion.advice ?? []) context.out(`${line}\n`);
+    if (conclusion.histogram === true) context.out(histogramText(result));
+  }
+  if (out !== undefined) {
+    // The report is written last, so that the result is printed even if the disk is full.
+    try {
+      const { saveReport } = await import("../../run/save-report.ts");
+      const html = await saveReport(out, result);
+      if (conclusion.json) context.warn(`report: ${html}`);
+      else context.out(`report: ${html}\n`);
+    } catch (error) {
+      if (failure === undefined) throw error;
+      context.warn(failureOf(error).line);
+    }
+  }
+  const nothing = result.rows.length === 0 && failure === undefined && !interrupted;
+  if (nothing && !conclusion.isAllAbsent) {
+    context.warn("nothing was run: there is no row, and so no answer");
+    return Exit.cannotTell;
+  }
+  return exitOf(context, result, failure, interrupted);
+}
+
+/** Returns the exit code, and prints the reason in one line if it is not 0. */
+export function exitOf(
+  context: CliContext,
+  result: Result,
+  failure: unknown,
+  interrupted: boolean,
+): Exit {
+  if (failure !== undefined) {
+    context.warn(failureOf(failure).line);
+    return Exit.failed;
+  }
+  if (interrupted) {
+    context.warn("interrupted: the result is partial");
+    return Exit.interrupted;
+  }
+  const ended = result.rows.filter((row) => row.failure !== undefined);
+  if (ended.length > 0) {
+    const { engine, benchmark, failure: why } = ended[0]!;
+    context.warn(
+      `${ended.length} of ${result.rows.length} runs failed, first ${engine} ${benchmark}: ${why}`,
+    );
+    return Exit.failed;
+  }
+  const cut = result.rows.find((row) => row.partial);
+  if (cut !== undefined) {
+    context.warn(`the result is partial: ${cut.engine} ${cut.benchmark}: ${cut.notes.join("; ")}`);
+    return Exit.failed;
+  }
+  // Failures during injected faults are expected, and do not fail the run.
+  const failed = result.rows.filter((row) => row.errors > 0 && row.faults === undefined);
+  if (failed.length === 0) return claimsExit(result);
+  const errors = failed.reduce((sum, row) => sum + row.errors, 0);
+  const { engine, benchmark, errorSamples } = failed[0]!;
+  const sample = errorSamples?.[0] ?? "values that were read were not those that were written";
+  context.warn(`${errors} operations failed, first in ${engine} ${benchmark}: ${sample}`);
+  return Exit.failed;
+}
+
+// Tables for the terminal: one per benchmark, followed by the verdict
+
+const RATE_HEAD = ["engine", "runs", "ops/s", "range"];
+const LATENCY_HEAD = ["p50", "p99", "p99.9", "max", "errors"];
+
+function resultTable(whole: Result): string {
+  const computed = computedTables(whole).flatMap(({ title, head, rows, legend }) => {
+    return [title, ...alignCells([head, ...rows]), "", ...legend, ""];
+  });
+  const result = measuredOf(whole);
+  if (result.rows.length === 0) return plainSpaces([...computed, ...claimsTable(whole)]);
+  const labels = labelResults([result]);
+  const subjects = shortStoreNames(subjectsOf([result], labels));
+  const sets = comparisonSets([result], subjects);
+  const tables = sets.map((set) => {
+    return `${oneLine(`${set.title} (${set.conditions})`)}\n${setTable(set)}\n`;
+  });
+  const leftOut = leftOutWords(subjects);
+  const clusters = leftOut === "" ? [] : [`Each cluster: ${leftOut}`, ""];
+  const open = result.rows.some((row) => row.loop.kind === "open");
+  const clock = open ? ["Latencies are response times: from when an operation was due.", ""] : [];
+  const judged = judgements(result).flatMap(({ name, text, example }) => {
+    return [oneLine(`Judged ${name}. ${text}`), ...example.map((line) => `  ${oneLine(line)}`)];
+  });
+  const doubts = reportWarnings([result], labels).map((text) => `Note: ${oneLine(text)}`);
+  const gap = judged.length + doubts.length > 0 ? [""] : [];
+  const mixed = mixedAnswer(sets);
+  const verdict = oneLine(mixed?.text ?? overallVerdict(sets.map(setVerdict)));
+  const cores = coresLines(sets).map(oneLine);
+  const parts = [
+    ...computed,
+    ...tables,
+    ...clusters,
+    ...clock,
+    ...judged,
+    ...doubts,
+    ...gap,
+    ...claimsTable(result),
+    verdict,
+    ...cores,
+    "",
+  ];
+  return plainSpaces(parts);
+}
+
+/** Tables do not wrap, and users search for plain spaces. */
+function plainSpaces(lines: readonly string[]): string {
+  return lines.join("\n").replaceAll("\u202f", " ");
+}
+
+function setTable(set: ComparisonSet): string {
+  // Only clusters report stale reads.
+  const isJudged = set.groups.some(({ rows }) => staleText(rows) !== "");
+  const staleHead = isJudged ? ["stale reads"] : [];
+  const isAnyGone = set.groups.some(({ rows }) => goneOf(rows) > 0);
+  const goneHead = isAnyGone ? ["lost writes"] : [];
+  const isSettled = set.groups.some(({ rows }) => rows.some((row) => row.settled));
+  const settledHead = isSettled ? ["with compaction"] : [];
+  const metric = chooseRankingMetric(set);
+  const cells = set.groups.map((group) => {
+    const settled = spread(group.rows.map(SETTLED_OPS_PER_SEC.read))?.median;
+    const rates = [...rateCells(group, metric), ...(isSettled ? [formatRate(settled)] : [])];
+    const stale = isJudged ? [staleText(group.rows)] : [];
+    const gone = isAnyGone ? [formatCount(goneOf(group.rows))] : [];
+    return [...rates, ...latencyCells(group), ...stale, ...gone];
+  });
+  const titles = [...RATE_HEAD, ...settledHead, ...LATENCY_HEAD, ...staleHead, ...goneHead];
+  const [head, ...rows] = alignCells([titles, ...cells]);
+  const withStats = rows.flatMap((text, i) => {
+    const problems = describeProblems(set.groups[i]!);
+    const below = [statsLine(set.groups[i]!), problems && `unusable: ${oneLine(problems)}`];
+    return [text, ...below.filter((line) => line !== "").map((line) => `  ${line}`)];
+  });
+  return [head, ...withStats].join("\n");
+}
+
+/** Acknowledged writes that the store lost, over all repeats. */
+function goneOf(rows: readonly Row[]): number {
+  return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
+}
+
+/** Stale reads over all repeats; "" when none were judged. */
+function staleText(rows: readonly Row[]): string {
+  const reads = rows.reduce((sum, { staleness }) => sum + (staleness?.reads ?? 0), 0);
+  const stale = rows.reduce((sum, { staleness }) => sum + (staleness?.staleReads ?? 0), 0);
+  return reads === 0 ? "" : percent(stale / reads);
+}
+
+/** Latency by the clock of the row; undefined without latencies or when all operations failed. */
+function latencyOf(row: Row): Row["latencyNs"] {
+  return isAllFailed(row) ? undefined : row.latencyNs;
+}
+
+/** Figures are medians over the runs, as in the report. */
+function rateCells(group: Group, ranking: Metric): string[] {
+  const rates = spread(group.rows.map(rateOf));
+  const marks = [
+    findGroupProblem(group, ranking)?.kind ?? [],
+    isTooShort(group) ? "too short" : [],
+  ];
+  return [
+    group.subject.name,
+    [group.rows.length, ...marks.flat().map((mark) => `(${mark})`)].join(" "),
+    formatRate(rates?.median),
+    rates !== undefined && rates.count > 1
+      ? `${formatRate(rates.min)} to ${formatRate(rates.max)}`
+      : "",
+  ];
+}
+
+function latencyCells({ rows }: Group): string[] {
+  const latencies = (["p50", "p99", "p999", "max"] as const).map((name) => {
+    return formatNanoseconds(spread(rows.map((row) => latencyOf(row)?.[name]))?.median);
+  });
+  return [...latencies, formatCount(rows.reduce((sum, row) => sum + row.errors, 0))];
+}
+
+/** Rounds a share, but shows 0 or 100 only for exactly these values. */
+export function percent(fraction: number): string {
+  const text = (100 * fraction).toFixed(2);
+  if (fraction > 0 && text === "0.00") return "<0.01 %";
+  if (fraction < 1 && text === "100.00") return ">99.99 %";
+  return `${text.replace(/\.00$/, "")} %`;
+}

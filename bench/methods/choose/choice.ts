@@ -1,0 +1,147 @@
+// The document of `ringbench choose`: a row for each engine, their order, and the answer.
+
+import { spread } from "../../../reports/analysis/groups.ts";
+import { DISK_BYTES, mergeP99, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import type { Samples } from "../../../reports/analysis/noise.ts";
+import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { findProblem } from "../../../reports/analysis/validity.ts";
+import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { sum } from "../../agents/merge-generators.ts";
+import { mergeCosts } from "../../measure/costs.ts";
+import { withoutPasswords } from "../../system/without-passwords.ts";
+import { answerOf } from "./answer.ts";
+import { order } from "./ordering.ts";
+import type { Wish } from "./requirements.ts";
+import { steadinessOfStarts } from "./steady.ts";
+import { rateOf } from "./trial-metrics.ts";
+import type { EngineRecord, StartFigures } from "./trials.ts";
+
+/** Probability that any pair is ordered wrongly, over all looks. */
+export const ERROR = 0.01;
+
+interface ChoiceOptions {
+  /** The workload that the choice is for. */
+  readonly workload: string;
+  readonly wishes?: readonly Wish[];
+  readonly harness?: EngineRecord | undefined;
+  /** Part of the allowed error that this look may use. */
+  readonly errorShare?: number;
+  /** How much of `--seconds` one more start of all engines takes, if that is known. */
+  readonly startSeconds?: number;
+}
+
+/**
+ * An engine that keeps nothing is no answer: it shows what the harness needs.
+ *
+ * @param all with at least two starts of each engine that has not failed
+ */
+export function choiceOf(all: readonly EngineRecord[], options: ChoiceOptions): Choice {
+  const { workload, wishes = [], errorShare = 1, startSeconds } = options;
+  const records = all.filter(isStore);
+  const harness = options.harness ?? all.find((record) => !isStore(record));
+  const rows = records.map((record) => {
+    const row = rowOf(record, workload);
+    if (row.failure !== undefined || wishes.length === 0) return row;
+    const starts = rowsOf(record.starts, workload);
+    const judged = wishes.map((wish) => wish.judge(starts, startSeconds));
+    const misses = judged.filter(({ verdict }) => verdict === "broken").map(({ wish }) => wish);
+    return { ...row, wishes: judged, ...(misses.length > 0 && { misses }) };
+  });
+  const ordering = order(samplesOf(records, workload), ERROR * errorShare, startSeconds);
+  const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
+  return {
+    answer: answerOf(sorted, ordering, wishes),
+    rows: sorted,
+    ...ordering,
+    ...(harness === undefined ? {} : { harness: rowOf(harness, workload) }),
+    starts: Math.max(0, ...records.map(({ starts }) => starts.length)),
+  };
+}
+
+/** Whether more time would change nothing: all is decided, and no figure still changes. */
+export function isClear({ undecided, rows }: Choice): boolean {
+  const isSettled = ({ steady, wishes = [] }: ChoiceRow) =>
+    steady !== false &&
+    wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval);
+  return undecided.length === 0 && rows.every(isSettled);
+}
+
+function isStore({ supports }: EngineRecord): boolean {
+  return supports?.persistent !== false;
+}
+
+/** The rate of each start, by the names of the engines that have figures. */
+export function samplesOf(
+  records: readonly EngineRecord[],
+  workload: string,
+): ReadonlyMap<string, Samples> {
+  const left = records.filter((record) => whyNot(record, workload) === undefined);
+  const samples = left.map(({ engine, starts }) => {
+    return [engine.name, new Map(rowsOf(starts, workload).map(rateOf).entries())] as const;
+  });
+  return new Map(samples);
+}
+
+function rowsOf(starts: readonly StartFigures[], workload: string): Row[] {
+  return starts.map(({ rows }) => rows.get(workload)!);
+}
+
+/** Why an engine has no figures for a workload; undefined if it has. */
+function whyNot({ starts, failure }: EngineRecord, workload: string): string | undefined {
+  if (failure !== undefined) return failure;
+  if (starts.length === 0) return "it was not started";
+  if (!starts[0]!.rows.has(workload)) return "it has no scans";
+  const rows = rowsOf(starts, workload);
+  const problem = findProblem(rows, SETTLED_OPS_PER_SEC);
+  if (problem === undefined) {
+    // A rate of zero has no ratio to the others.
+    return rows.every((row) => rateOf(row) > 0) ? undefined : "a start finished no operation";
+  }
+  const [sample] = rows.flatMap(({ errorSamples = [] }) => errorSamples);
+  return problem.kind === "errors" && sample ? `${problem.reason}: ${sample}` : problem.reason;
+}
+
+export function rowOf(record: EngineRecord, workload: string): ChoiceRow {
+  const { engine, starts } = record;
+  const { address } = engine.server?.store ?? {};
+  const name = { engine: engine.name };
+  const failure = whyNot(record, workload);
+  if (failure !== undefined) return { ...name, failure };
+  const rows = rowsOf(starts, workload);
+  const operations = sum(rows.map((row) => row.operations));
+  const costs: Partial<NonNullable<Row["costs"]>> = mergeCosts(
+    rows.flatMap((row) => row.costs ?? []),
+  );
+  const { cpuNs, peakAnonymousBytes, peakSharedBytes, deviceBytesRead, deviceBytesWritten } = costs;
+  const { userBytesWritten = 0 } = costs;
+  const { changing, isJudged } = steadinessOfStarts(starts, workload);
+  return withoutUnknown({
+    ...name,
+    address: address === undefined ? undefined : withoutPasswords(address),
+    operations,
+    opsPerSec: geometricMean(rows.map(rateOf)),
+    opsPerSecBusy: geometricMean(rows.map(({ opsPerSec }) => opsPerSec)),
+    readP99Ns: mergeP99(rows, "reads"),
+    writeP99Ns: mergeP99(rows, "writes"),
+    cpuNsPerOperation: cpuNs === undefined ? undefined : cpuNs / operations,
+    peakMemoryBytes: peakAnonymousBytes,
+    ...{ peakSharedBytes, deviceBytesRead, deviceBytesWritten },
+    writeAmplification:
+      deviceBytesWritten === undefined || userBytesWritten === 0
+        ? undefined
+        : deviceBytesWritten / userBytesWritten,
+    diskBytes: DISK_BYTES.read(rows.at(-1)!),
+    durability: rows.at(-1)!.stats.durability as string | undefined,
+    reopenMs: spread(rows.map(({ reopenMs }) => reopenMs))?.median,
+    compactionLeftBytes: Math.max(...rows.map((row) => row.compactionLeftBytes ?? 0)) || undefined,
+    steady: isJudged ? changing.length === 0 : undefined,
+    unsteady: changing.length === 0 ? undefined : [...changing],
+  });
+}
+
+function withoutUnknown(row: { [Key in keyof ChoiceRow]: ChoiceRow[Key] | undefined }): ChoiceRow {
+  return Object.fromEntries(
+    Object.entries(row).filter(([, value]) => value !== undefined),
+  ) as unknown as ChoiceRow;
+}

@@ -1,0 +1,51 @@
+// Estimates what each GiB of data adds to a metric, from two sizes. Memory and time may vary
+// between starts by more than a small store adds, so each slope has a range.
+
+import { estimateInterval } from "../../../reports/analysis/compare.ts";
+import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
+import { GIB, GROWTH_METRICS } from "../../../reports/text/choice-growth.ts";
+
+/** The metrics of the engines at one size of the data. */
+export interface SizedRows {
+  readonly dataBytes: number;
+  readonly rows: readonly ChoiceRow[];
+  /** One row for each start of each engine. */
+  readonly startRows: readonly ChoiceRow[];
+}
+
+/** The slopes between two sizes; undefined if no engine was started twice at both. */
+export function estimateGrowth(smaller: SizedRows, whole: SizedRows): Growth | undefined {
+  const gibs = (whole.dataBytes - smaller.dataBytes) / GIB;
+  const rows = whole.rows.flatMap(({ engine }) => {
+    const slopes = GROWTH_METRICS.flatMap(({ name }) => {
+      const [from, to] = [smaller, whole].map((size) => estimateMetric(size, engine, name));
+      if (from === undefined || to === undefined) return [];
+      const slope = (to.value - from.value) / gibs;
+      const middle = (to.middle - from.middle) / gibs;
+      const margin = Math.hypot(from.margin, to.margin) / gibs;
+      // The value of all starts together may be their highest, as for memory, or their last.
+      const range = [Math.min(middle - margin, slope), Math.max(middle + margin, slope)];
+      // Nothing shrinks with more data: that is noise.
+      return [{ name, slope: Math.max(0, slope), range }];
+    });
+    if (slopes.length === 0) return [];
+    const perGiB = Object.fromEntries(slopes.map(({ name, slope }) => [name, slope]));
+    const rangePerGiB = Object.fromEntries(slopes.map(({ name, range }) => [name, range]));
+    return [{ engine, perGiB, rangePerGiB }];
+  });
+  if (rows.length === 0 || gibs <= 0) return undefined;
+  return { fromDataBytes: smaller.dataBytes, toDataBytes: whole.dataBytes, rows };
+}
+
+/** The value of all starts, and the middle and half the width of its 95 % interval. */
+function estimateMetric(
+  { rows, startRows }: SizedRows,
+  engine: string,
+  name: (typeof GROWTH_METRICS)[number]["name"],
+) {
+  const value = rows.find((row) => row.engine === engine)?.[name];
+  const values = startRows.flatMap((row) => (row.engine === engine ? (row[name] ?? []) : []));
+  if (value === undefined || values.length < 2) return undefined;
+  const [low, high] = estimateInterval(new Map(values.entries()));
+  return { value, middle: (low + high) / 2, margin: (high - low) / 2 };
+}

@@ -1,0 +1,69 @@
+// Converts the ranking of engines into the fields of a choice.
+
+import {
+  type Comparison,
+  METHOD_VERSION,
+  RUNS_NEEDED_MAX,
+} from "../../../reports/analysis/compare.ts";
+import type { Samples } from "../../../reports/analysis/noise.ts";
+import { geometricMean, rank } from "../../../reports/analysis/ranking.ts";
+import type {
+  Choice,
+  InconclusivePair,
+  OrderedPair,
+  StartsNeeded,
+} from "../../../reports/model/choice.ts";
+
+export type Ordering = Pick<Choice, "pairs" | "equal" | "undecided" | "inconclusive" | "method">;
+
+/** How many times as fast one store is as another, which may be less than once. */
+export type Lead = Pick<OrderedPair, "ratio" | "ciPercent">;
+
+/**
+ * @param rates positive, by engine, with at least two starts in common
+ * @param errorRate the probability that any of the pairs is ordered wrongly
+ * @param startSeconds how much of `--seconds` one more start of all engines takes, if known
+ */
+export function order(
+  rates: ReadonlyMap<string, Samples>,
+  errorRate: number,
+  startSeconds?: number,
+): Ordering {
+  const ranking = rank(rates, { errorRate });
+  const names = [...rates.keys()];
+  const meanRate = (name: string) => geometricMean([...rates.get(name)!.values()]);
+  const pairs: OrderedPair[] = [];
+  const equal: [string, string][] = [];
+  const undecided: [string, string][] = [];
+  const inconclusive: InconclusivePair[] = [];
+  for (const [i, first] of names.entries()) {
+    for (const second of names.slice(i + 1)) {
+      const [ahead, behind] =
+        meanRate(first) >= meanRate(second) ? [first, second] : [second, first];
+      const comparison = ranking.compare(ahead, behind);
+      const lead = toLead(comparison);
+      if (comparison.verdict === "better") pairs.push({ faster: ahead, slower: behind, ...lead });
+      else if (comparison.verdict === "equivalent") equal.push([first, second]);
+      else {
+        undecided.push([first, second]);
+        const needed = toStartsNeeded(comparison.runsNeeded, startSeconds);
+        inconclusive.push({ ahead, behind, ...lead, ...needed });
+      }
+    }
+  }
+  return { pairs, equal, undecided, inconclusive, method: METHOD_VERSION };
+}
+
+export function toLead({ ratio, interval: [low, high] }: Comparison): Lead {
+  return { ratio, ciPercent: [100 * (low - 1), 100 * (high - 1)] };
+}
+
+/** The time is only an estimate, so it is rounded up to a multiple of this. */
+const STEP_SECONDS = 10;
+
+export function toStartsNeeded(starts: number | undefined, startSeconds = 0): StartsNeeded {
+  if (starts === undefined) return {};
+  if (startSeconds <= 0 || starts >= RUNS_NEEDED_MAX) return { startsNeeded: starts };
+  const secondsNeeded = STEP_SECONDS * Math.ceil((starts * startSeconds) / STEP_SECONDS);
+  return { startsNeeded: starts, secondsNeeded };
+}

@@ -1,0 +1,156 @@
+// `--need "read p99 < 1 ms, memory < 500 MB"`: limits that an engine must keep to be the answer.
+//
+// Each start is one sample. A limit is kept if the whole interval of the samples is within it,
+// broken if nothing of it is, and else undecided.
+
+import {
+  countRunsNeeded,
+  DEFAULT_ERROR_RATE,
+  estimateInterval,
+} from "../../../reports/analysis/compare.ts";
+import {
+  DISK_BYTES,
+  findMetric,
+  formatMetric,
+  METRICS,
+  type Metric,
+  mergeP99,
+  OPS_PER_SEC,
+  PEAK_MEMORY,
+  REOPEN,
+  readSamples,
+  SETTLED_OPS_PER_SEC,
+} from "../../../reports/analysis/metrics.ts";
+import { hasLogarithms, sampleVariance } from "../../../reports/analysis/noise.ts";
+import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { findProblem } from "../../../reports/analysis/validity.ts";
+import type { JudgedWish } from "../../../reports/model/choice.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { parseStatement } from "../claims/statement.ts";
+import { parseMetricValue } from "../claims/values.ts";
+import { toStartsNeeded } from "./ordering.ts";
+import { rateOf } from "./trial-metrics.ts";
+
+export interface Wish {
+  /** The limit as the reader wrote it. */
+  readonly text: string;
+  readonly growsWithData: boolean;
+  /**
+   * @param rows one for each start of an engine
+   * @param startSeconds how much of `--seconds` one more start takes, if that is known
+   */
+  judge(rows: readonly Row[], startSeconds?: number): JudgedWish;
+}
+
+interface LimitedMetric extends Metric {
+  /** Returns what the answer shows for all starts together, where that is no average. */
+  readShown?(rows: readonly Row[]): number | undefined;
+}
+
+/** Returns the text of the first wish that cannot be read, with the names that can. */
+export function parseWishes(text: string): readonly Wish[] | { readonly wrong: string } {
+  const wishes: Wish[] = [];
+  // No metric begins with a digit: such a comma belongs to a number.
+  for (const part of text.split(/,(?!\d)/).map((each) => each.trim())) {
+    const wish = parseWish(part);
+    if (typeof wish === "string") {
+      const examples = 'write one as "read p99 < 1 ms" or "memory < 500 MB"';
+      return { wrong: `"${part}" is no limit: ${wish}; ${examples}` };
+    }
+    wishes.push(wish);
+  }
+  return wishes;
+}
+
+/** Returns the mistake if the text is no limit. */
+function parseWish(text: string): Wish | string {
+  const { subject = "", limit: compared, equals, within } = parseStatement(text) ?? {};
+  const isNone = equals !== undefined && /^0\s*%?$/.test(equals);
+  const asked = isNone ? ({ sign: "<", bound: equals } as const) : compared;
+  const metric = findLimitedMetric(subject);
+  if (metric === undefined) {
+    const names = METRICS.flatMap(({ name, computedBy }) => (computedBy ? [] : [name]));
+    const known = ["operations", "read p99", "write p99", "cpu", "memory", "disk", ...names];
+    return `it names no metric; there are ${known.join(", ")} and stats.NAME`;
+  }
+  if (asked === undefined || within !== undefined)
+    return "it needs <, <=, > or >= and one value, or = 0";
+  const bound = asked.bound.replace(/\s+/g, "");
+  const limit = parseMetricValue(bound, { name: subject, unit: metric.unit });
+  if (typeof limit === "string") return limit;
+  // Nobody means 100 bytes of memory.
+  if (metric.unit === "bytes" && /\d$/.test(bound)) return "a size needs a unit";
+  const isSize = [PEAK_MEMORY.name, DISK_BYTES.name, REOPEN.name].includes(metric.name);
+  return {
+    text,
+    growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
+    judge: (rows, startSeconds) => {
+      return { wish: text, ...checkLimit(rows, { metric, sign: asked.sign, limit, startSeconds }) };
+    },
+  };
+}
+
+const P99_KINDS = new Map<string, "reads" | "writes">([
+  ["readp99", "reads"],
+  ["writep99", "writes"],
+]);
+
+/** In `--need`, the short names stand for the columns of the answer. */
+function findLimitedMetric(subject: string): LimitedMetric | undefined {
+  const name = subject.toLowerCase().replace(/\s+/g, " ");
+  if (OPS_PER_SEC.aliases.includes(name)) return { ...SETTLED_OPS_PER_SEC, read: rateOf };
+  const kind = P99_KINDS.get(name.replace(" ", ""));
+  const metric = findMetric(kind ? name.replace(" ", "") : subject);
+  if (kind !== undefined) return { ...metric!, readShown: (rows) => mergeP99(rows, kind) };
+  if (metric === DISK_BYTES) return { ...metric, readShown: (rows) => metric.read(rows.at(-1)!) };
+  const countsEvents = metric?.count !== undefined && metric.unit === "count";
+  if (metric === undefined || (metric !== PEAK_MEMORY && !countsEvents)) return metric;
+  return { ...metric, readShown: (rows) => Math.max(...readSamples(rows, metric).values()) };
+}
+
+interface Limit {
+  readonly metric: LimitedMetric;
+  readonly sign: "<" | ">";
+  readonly limit: number;
+  readonly startSeconds: number | undefined;
+}
+
+function checkLimit(rows: readonly Row[], asked: Limit): Omit<JudgedWish, "wish"> {
+  const { metric, sign, limit, startSeconds } = asked;
+  const problem = findProblem(rows, metric);
+  if (problem !== undefined) {
+    const hint = "; `disk` and `deviceWriteAmplification` are measured after them";
+    const isBehind = problem.kind === "compactions behind";
+    return { verdict: "undecided", problem: `${problem.reason}${isBehind ? hint : ""}` };
+  }
+  const samples = readSamples(rows, metric);
+  if (samples.size < 2) return { verdict: "undecided" };
+  // As in claims, a single event breaks a limit of zero.
+  const highest = Math.max(...samples.values());
+  const [low, high] = limit === 0 ? [highest, highest] : estimateInterval(samples);
+  // The answer must not say that a limit is kept beside a value that breaks it.
+  const shown = metric.readShown?.(rows) ?? low;
+  const ends = [Math.min(low, shown), Math.max(high, shown)] as const;
+  const kept = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
+  // This field has always had the time to reopen in milliseconds, like `reopenMs`.
+  const scale = metric === REOPEN ? 1e6 : 1;
+  const isNear = kept === 1 && low <= limit && limit <= high;
+  return {
+    verdict: (["broken", "undecided", "kept"] as const)[kept]!,
+    interval: [ends[0] / scale, ends[1] / scale],
+    range: [...new Set(ends.map((end) => formatMetric(metric.unit, end)))].join(" to "),
+    ...(isNear && toStartsNeeded(countStartsNeeded([...samples.values()], limit), startSeconds)),
+  };
+}
+
+function countStartsNeeded(values: readonly number[], limit: number): number | undefined {
+  if (!hasLogarithms([...values, limit])) return undefined;
+  const ratio = geometricMean(values) / limit;
+  return countRunsNeeded({
+    ratio: Math.max(ratio, 1 / ratio),
+    // The limit does not vary, so the difference has half the variance of that of two engines.
+    deviation: Math.sqrt(sampleVariance(values.map(Math.log)).variance / 2),
+    errorRate: DEFAULT_ERROR_RATE,
+    runsMin: values.length + 1,
+  });
+}

@@ -1,0 +1,238 @@
+// Evaluates one check of a claim. It holds if the whole interval of the value lies in its region,
+// and fails if no part of the interval does.
+
+import { compare, estimateInterval, type Interval } from "../../../reports/analysis/compare.ts";
+import { describeRunsNeeded } from "../../../reports/analysis/comparison-text.ts";
+import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
+import { spread } from "../../../reports/analysis/groups.ts";
+import { type Counted, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
+import { type Noise, poolNoise, type Samples } from "../../../reports/analysis/noise.ts";
+import { findProblem } from "../../../reports/analysis/validity.ts";
+import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
+import { formatCount } from "../../../reports/text/format.ts";
+import { wilson } from "../../staleness/confidence.ts";
+import type { Cell } from "./cells.ts";
+import type { Check, Region } from "./checks.ts";
+
+export interface Outcome extends ClaimCase {
+  /** How far the interval is inside the region, relative to its nearest end; negative outside. */
+  readonly slack: number;
+}
+
+export const NOT_PREDICTED = "nothing was predicted for it";
+
+export const NO_METRIC = "a run has no ";
+
+export function undecided(reason: string): Outcome {
+  return { verdict: "undecided", reason, slack: Number.NEGATIVE_INFINITY };
+}
+
+interface Estimate {
+  readonly measured: number;
+  /** Absent with a single run, unless that is enough. */
+  readonly interval?: Interval;
+  readonly note?: string;
+}
+
+export class Checker {
+  readonly #cells: readonly Cell[];
+  readonly #errorRate: number;
+  readonly #noises = new Map<string, Noise>();
+
+  /** @param errorRate the probability that the interval of one check misses the true value */
+  constructor(cells: readonly Cell[], errorRate: number) {
+    this.#cells = cells;
+    this.#errorRate = errorRate;
+  }
+
+  evaluate(check: Check): Outcome {
+    const { cell, metric, other, region, allowed = region } = check;
+    if (Number.isNaN(region.low) || Number.isNaN(region.high)) return undecided(NOT_PREDICTED);
+    const obstacle =
+      findObstacle(cell, metric) ?? (other && findObstacle(other.cell, other.metric));
+    if (obstacle !== undefined) return undecided(obstacle);
+    const values = [check, ...(other ? [other] : [])].flatMap(readValues);
+    // Only an engine's own statistics can be negative.
+    const hasNegative = values.some((value) => value < 0);
+    if (other === undefined && !hasNegative && isAboutZero(region))
+      return this.#evaluateZero(check);
+    if (other !== undefined && hasNegative) return undecided("negative values have no ratio");
+    if (other !== undefined && values.length > 2 && values.every((value) => value === 0)) {
+      // Zero is any multiple of zero, so the two sides are at the bound.
+      const verdict = allowed.isOpen ? "fails" : "holds";
+      return { verdict, measured: 1, interval: [1, 1], reason: "both are always 0", slack: 0 };
+    }
+    const estimate = other === undefined ? this.#estimateValue(check) : this.#estimateRatio(check);
+    const { interval, note } = estimate;
+    const measured = Math.min(estimate.measured, UNBOUNDED);
+    if (interval === undefined) {
+      const unit = isSimulated(cell) ? "seed" : "run";
+      const reason = `one ${unit} says nothing of the noise: repeat it`;
+      return { ...undecided(reason), ...(Number.isFinite(measured) && { measured }) };
+    }
+    const verdict = decide(interval, region, allowed);
+    const notes = [
+      ...(check.with === undefined ? [] : [`beside ${check.with}`]),
+      ...(note === undefined ? [] : [note]),
+      ...(verdict === "undecided" ? [this.#describeRunsNeeded(check, measured)] : []),
+    ];
+    return {
+      ...{ verdict, measured, slack: measureSlack(interval, region) },
+      interval: [Math.min(interval[0], UNBOUNDED), Math.min(interval[1], UNBOUNDED)],
+      ...(notes.length > 0 && { reason: notes.join("; ") }),
+    };
+  }
+
+  /** Whether something happened is an observation. No number of runs proves that it never does. */
+  #evaluateZero({ cell, metric, region }: Check): Outcome {
+    const values = readValues({ cell, metric });
+    const counted = countAll(cell, metric);
+    const isShare = counted !== undefined && metric.unit === "share";
+    const measured = isShare
+      ? counted.count / counted.total
+      : (counted?.count ?? Math.max(...values));
+    const verdict = decide([measured, measured], region, region);
+    const slack = Number.isFinite(region.high) ? -measured : measured;
+    if (counted === undefined) return { verdict, measured, interval: [measured, measured], slack };
+    const { count, total } = counted;
+    const [low, high] = wilson(count, total, quantileOfNormal(this.#errorRate));
+    const interval: [number, number] = isShare ? [low, high] : [low * total, high * total];
+    const seed = hasOneSeed(cell) ? " with this seed" : "";
+    const reason = `${count === 0 ? "none" : formatCount(count)} of ${formatCount(total)}${seed}`;
+    return { verdict, measured, interval, reason, slack };
+  }
+
+  #estimateValue({ cell, metric, region }: Check): Estimate {
+    const samples = readSamples(cell.rows, metric);
+    const note = hasOneSeed(cell) ? { note: "with this seed" } : {};
+    const options = { errorRate: this.#errorRate, noise: this.#poolNoise(metric, [cell]) };
+    if (metric.count !== undefined && metric.unit === "share") {
+      const runs = cell.rows.map((row) => metric.count!(row)!);
+      const { count, total } = countAll(cell, metric)!;
+      const [measured, z] = [count / total, quantileOfNormal(this.#errorRate)];
+      const ofOperations = wilson(count, total, z);
+      // Operations count as samples only as long as the runs agree as independent ones would.
+      const isDispersed = runs.some((run) => {
+        const [low, high] = wilson(run.count, run.total, z);
+        return measured < low || measured > high;
+      });
+      const ends = [...ofOperations, ...(isDispersed ? estimateInterval(samples, options) : [])];
+      return { measured, interval: [Math.min(...ends), Math.min(1, Math.max(...ends))], ...note };
+    }
+    const { median, max } = spread([...samples.values()])!;
+    // A limit on errors or lost writes applies to each run, as in the gate. Elsewhere a claim shows
+    // the median, as tables do.
+    const isLimitOfEvents = metric.count !== undefined && !Number.isFinite(region.low);
+    const measured = isLimitOfEvents ? max : median;
+    if (hasOneSeed(cell)) return { measured, interval: [measured, measured], ...note };
+    const [low, high] = estimateInterval(samples, options);
+    if (isLimitOfEvents) {
+      return { measured, interval: [max, Math.max(high, max)], note: "in the worst run" };
+    }
+    if (samples.size < 2) return { measured };
+    return { measured, interval: [Math.min(low, measured), Math.max(high, measured)] };
+  }
+
+  #estimateRatio({ cell, metric, other }: Check): Estimate {
+    const [left, right] = [
+      readSamples(cell.rows, metric),
+      readSamples(other!.cell.rows, other!.metric),
+    ];
+    const noise = this.#poolNoise(metric, [cell, other!.cell]);
+    const { ratio, interval, runs } = compare(left, right, { errorRate: this.#errorRate, noise });
+    if (runs > 1) return { measured: ratio, interval };
+    // Two entries draw different random numbers, but two metrics of one run have the same.
+    if (other!.cell !== cell || !hasOneSeed(cell)) return { measured: ratio };
+    return { measured: ratio, interval: [ratio, ratio], note: "with this seed" };
+  }
+
+  /** Plans a comparison with the end of the region that is nearest to the measured value. */
+  #describeRunsNeeded({ cell, metric, other, region }: Check, measured: number): string {
+    const { low, high } = region;
+    const bound = Math.abs(measured - low) < Math.abs(measured - high) ? low : high;
+    const samples = readSamples(cell.rows, metric);
+    const base = other && readSamples(other.cell.rows, other.metric);
+    const bounds: Samples = new Map(
+      [...(base ?? samples)].map(([repeat, value]) => [repeat, base ? value * bound : bound]),
+    );
+    const pooled = this.#poolNoise(metric, other ? [cell, other.cell] : [cell]);
+    const noise = other ? pooled : { ...pooled, ofDifference: pooled.ofValue };
+    const options = { errorRate: this.#errorRate, margin: 0, noise };
+    return describeRunsNeeded([compare(samples, bounds, options)]);
+  }
+
+  #poolNoise(metric: Metric, compared: readonly Cell[]): Noise {
+    const pool = (cells: readonly Cell[]) => {
+      const usable = cells.filter((cell) => findObstacle(cell, metric) === undefined);
+      return poolNoise(usable.map(({ rows }) => readSamples(rows, metric)));
+    };
+    // Chance is larger in some settings of a computation than in others, and absent in a few.
+    if (metric.computedBy !== undefined) return pool(compared);
+    const noise = this.#noises.get(metric.name) ?? pool(this.#cells);
+    this.#noises.set(metric.name, noise);
+    return noise;
+  }
+}
+
+/** Returns why the runs of a cell say nothing about a metric. */
+function findObstacle({ rows }: Cell, metric: Metric): string | undefined {
+  if (rows.length === 0) return "it has not run";
+  const problem = findProblem(rows, metric);
+  if (problem !== undefined) return problem.reason;
+  const isMissing = rows.some((row) => !Number.isFinite(metric.read(row)));
+  return isMissing ? `${NO_METRIC}${metric.name}` : undefined;
+}
+
+/** Logarithms leave errors of this size, by which a ratio that equals its bound would miss it. */
+const ROUNDING = 1e-12;
+
+function decide([low, high]: Interval, region: Region, allowed: Region): ClaimVerdict {
+  const isBelow = (value: number, end: number, orEqual: boolean) => {
+    const isEqual = value === end || Math.abs(value / end - 1) < ROUNDING;
+    return isEqual ? orEqual : value < end;
+  };
+  const isOutside =
+    (Number.isFinite(allowed.low) && isBelow(high, allowed.low, allowed.isOpen)) ||
+    (Number.isFinite(allowed.high) && isBelow(allowed.high, low, allowed.isOpen));
+  if (isOutside) return "fails";
+  const isInside =
+    (!Number.isFinite(region.low) || isBelow(region.low, low, !region.isOpen)) &&
+    (!Number.isFinite(region.high) || isBelow(high, region.high, !region.isOpen));
+  return isInside ? "holds" : "undecided";
+}
+
+function measureSlack([low, high]: Interval, region: Region): number {
+  return Math.min(
+    Number.isFinite(region.low) ? (low - region.low) / (Math.abs(region.low) || 1) : UNBOUNDED,
+    Number.isFinite(region.high) ? (region.high - high) / (region.high || 1) : UNBOUNDED,
+  );
+}
+
+/** Whether the check is `= 0` or `> 0`. */
+function isAboutZero({ low, high }: Region): boolean {
+  return (
+    (high === 0 && (low === 0 || !Number.isFinite(low))) || (low === 0 && !Number.isFinite(high))
+  );
+}
+
+function readValues({ cell, metric }: Pick<Check, "cell" | "metric">): number[] {
+  return [...readSamples(cell.rows, metric).values()];
+}
+
+function countAll({ rows }: Cell, metric: Metric): Counted | undefined {
+  if (metric.count === undefined) return undefined;
+  const runs = rows.map((row) => metric.count!(row)!);
+  return {
+    count: runs.reduce((sum, run) => sum + run.count, 0),
+    total: runs.reduce((sum, run) => sum + run.total, 0),
+  };
+}
+
+function isSimulated({ rows }: Cell): boolean {
+  return rows[0]!.target === "sim";
+}
+
+/** A run in virtual time gives the same values whenever its seed is the same. */
+function hasOneSeed(cell: Cell): boolean {
+  return cell.rows.length === 1 && isSimulated(cell);
+}

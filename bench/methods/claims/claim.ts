@@ -1,0 +1,221 @@
+// Reads a claim against the settings that an experiment has:
+//
+//   claim    = { selector } metric test
+//   selector = NAME "=" VALUE | ENGINE | BENCHMARK
+//   bound    = NUMBER [ UNIT ] | [ NUMBER "x" ] { selector } [ metric ] | "predicted"
+//
+// The metric stands last, since `memory` is an engine and a metric. The right side differs from the
+// left only in what it names.
+
+import { computationOf } from "../../../reports/analysis/computed.ts";
+import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics.ts";
+import { quoted, unknownName } from "../../../workloads/nearest.ts";
+import { type Cell, isIn, type Selector, selectorOf, settingOf } from "./cells.ts";
+import { parseStatement, type Statement } from "./statement.ts";
+import { parseMetricValue } from "./values.ts";
+
+/** What a metric is compared with. */
+export type Bound =
+  | { readonly kind: "number"; readonly value: number }
+  | { readonly kind: "predicted" }
+  | {
+      readonly kind: "cells";
+      readonly factor: number;
+      readonly selectors: readonly Selector[];
+      readonly metric: Metric;
+    };
+
+/** `percent` is a part of the bound, and `absolute` has the unit of the metric. */
+export interface Tolerance {
+  readonly kind: "percent" | "absolute";
+  readonly value: number;
+}
+
+/** How a metric changes along a setting. */
+interface Trend {
+  readonly kind: "rises" | "falls";
+  readonly along: string;
+}
+
+/** Which of the values of a setting has the most, or the least. */
+export interface Extreme {
+  readonly kind: "highest" | "lowest";
+  readonly over: string;
+}
+
+export type Comparing =
+  | { readonly kind: "below" | "above"; readonly bound: Bound; readonly isStrict: boolean }
+  | { readonly kind: "within"; readonly bound: Bound; readonly tolerance: Tolerance };
+
+export type Test = Comparing | Extreme | Trend;
+
+export interface Claim {
+  readonly selectors: readonly Selector[];
+  readonly metric: Metric;
+  readonly test: Test;
+  /** Says how a doubtful text was read. */
+  readonly warning?: string;
+}
+
+/** The text is one line that says what is wrong with a claim. */
+export class ClaimError extends Error {}
+
+const EXAMPLES =
+  "write one as `lsm opsPerSec > 1.5x lmdb`, `p99 < 5 ms` or `opsPerSec falls with value`";
+
+/** Throws ClaimError for a claim that names what the cells have not. */
+export function parseClaim(text: string, cells: readonly Cell[]): Claim {
+  const statement = parseStatement(text);
+  if (statement === undefined) throw new ClaimError(`${quoted(text)} is no claim: ${EXAMPLES}`);
+  const { subject, ...test } = statement;
+  if (Object.keys(test).length === 0) {
+    throw new ClaimError(`${quoted(subject)} has no comparison: ${EXAMPLES}`);
+  }
+  const words = subject.split(/\s+/);
+  const metric = parseMetric(words.pop()!);
+  const selectors = words.map((word) => selected(word, cells));
+  const chosen = cells.filter((cell) => isIn(cell, selectors));
+  if (chosen.length === 0) throw new ClaimError(`no run has ${words.join(" and ")} together`);
+  for (const cell of chosen) checkHasMetric(cell, metric);
+  const parsed = parseTest(statement, metric, cells, selectors);
+  if (parsed.kind !== "below" || !parsed.isStrict || !isZero(parsed.bound)) {
+    return { selectors, metric, test: parsed };
+  }
+  // Earlier releases had no other way to claim that something never happens.
+  const warning = "nothing is below 0, so this is read as `= 0`";
+  return { selectors, metric, test: { ...parsed, isStrict: false }, warning };
+}
+
+function isZero(bound: Bound): boolean {
+  return bound.kind === "number" && bound.value === 0;
+}
+
+function parseMetric(name: string): Metric {
+  const metric = findMetric(name);
+  if (metric !== undefined) return metric;
+  throw new ClaimError(
+    `${unknownName(
+      "metric",
+      name,
+      METRICS.map((each) => each.name),
+    )}; the metric is the last word before the comparison`,
+  );
+}
+
+/** Throws for a metric that no run of the cell can have. */
+function checkHasMetric({ settings }: Cell, { name, computedBy }: Metric): void {
+  const workload = settings.get("workload");
+  const computation = computationOf(settings.get("engine"), workload);
+  if (computation === undefined) {
+    if (computedBy === undefined) return;
+    throw new ClaimError(`${workload} has no ${name}: it is a metric of ${computedBy}`);
+  }
+  if (computedBy === workload) return;
+  const known = Object.keys(computation.figures).join(", ");
+  throw new ClaimError(`${workload} measures nothing, and has no ${name}, but ${known}`);
+}
+
+function selected(word: string, cells: readonly Cell[]): Selector {
+  const selector = selectorOf(word, cells);
+  if (typeof selector === "string") throw new ClaimError(selector);
+  return selector;
+}
+
+function parseTest(
+  { subject, limit, equals, within, trend, extreme }: Statement,
+  metric: Metric,
+  cells: readonly Cell[],
+  selectors: readonly Selector[],
+): Test {
+  const findSetting = (given: string) => {
+    const setting = settingOf(given, cells);
+    if (typeof setting !== "string") throw new ClaimError(setting.wrong);
+    return setting;
+  };
+  if (trend !== undefined) {
+    const setting = findSetting(trend.setting);
+    const chosen = cells.filter((cell) => isIn(cell, selectors));
+    const values = new Set(chosen.flatMap((cell) => cell.settings.get(setting) ?? []));
+    if (values.size > 1 && [...values].every((value) => Number.isFinite(Number(value)))) {
+      return { kind: trend.direction, along: setting };
+    }
+    throw new ClaimError(`${trend.setting} has no two numbers here, so nothing can go with it`);
+  }
+  if (extreme !== undefined) {
+    const setting = findSetting(extreme.setting);
+    if (selectors.some(({ name }) => name === setting))
+      return { kind: extreme.which, over: setting };
+    throw new ClaimError(`say which ${extreme.setting} is the ${extreme.which}, before the metric`);
+  }
+  if (equals !== undefined) return parseEquality(equals, metric);
+  if (limit !== undefined && within !== undefined) {
+    throw new ClaimError("a claim has one test: make two of it");
+  }
+  if (limit !== undefined) {
+    const kind = limit.sign === "<" ? "below" : "above";
+    return { kind, bound: parseBound(limit.bound, metric, cells), isStrict: !limit.inclusive };
+  }
+  if (within?.of !== undefined) {
+    const tolerance = parseTolerance(within.tolerance, metric);
+    const bound = parseBound(within.of, metric, cells);
+    if (bound.kind !== "cells" || tolerance.kind === "percent") {
+      return { kind: "within", bound, tolerance };
+    }
+    throw new ClaimError(`runs are compared by ratio: write \`within N %\` of ${within.of}`);
+  }
+  throw new ClaimError(`${quoted(subject)} has a tolerance, but no value after "of": ${EXAMPLES}`);
+}
+
+/** The units of what can be counted, and so can be exactly zero. */
+const COUNTED_UNITS: readonly Metric["unit"][] = ["count", "share", "bytes"];
+
+function parseEquality(text: string, metric: Metric): Comparing {
+  if (COUNTED_UNITS.includes(metric.unit) && parseMetricValue(text, metric) === 0) {
+    const bound = { kind: "number", value: 0 } as const;
+    return { kind: "within", bound, tolerance: { kind: "absolute", value: 0 } };
+  }
+  const fix = `write \`${metric.name} within 5 % of ${text}\``;
+  throw new ClaimError(
+    `measurements cannot show that values are equal, except to 0 for a count: ${fix}`,
+  );
+}
+
+function parseBound(text: string, metric: Metric, cells: readonly Cell[]): Bound {
+  if (text.toLowerCase() === "predicted") {
+    if (metric.predict !== undefined) return { kind: "predicted" };
+    const known = METRICS.flatMap(({ name, predict }) => (predict ? [name] : [])).join(", ");
+    throw new ClaimError(`nothing predicts ${metric.name}: only ${known} have a model`);
+  }
+  const [, times, rest] = /^([\d._]+)\s*x\s+(.+)$/i.exec(text) ?? [];
+  const value = times === undefined ? parseNumber(text, metric) : undefined;
+  if (value !== undefined) return { kind: "number", value };
+  const words = (rest ?? text).split(/\s+/);
+  // The engine `memory` is meant more often than the metric.
+  const last = typeof selectorOf(words.at(-1)!, cells) === "string" && findMetric(words.at(-1)!);
+  if (last) words.pop();
+  const other = last || metric;
+  if (other.unit !== metric.unit) {
+    throw new ClaimError(`${metric.name} and ${other.name} have different units`);
+  }
+  const selectors = words.map((word) => selected(word, cells));
+  return { kind: "cells", factor: Number(times ?? 1), selectors, metric: other };
+}
+
+/** Returns undefined for a text that does not begin with a digit. */
+function parseNumber(text: string, metric: Metric): number | undefined {
+  if (!/^[\d.]/.test(text)) return undefined;
+  const value = parseMetricValue(text, metric);
+  if (typeof value === "number") return value;
+  const hint = value.includes("is no value of") ? "; a ratio has an x, as 1.5x" : "";
+  throw new ClaimError(`${value}${hint}`);
+}
+
+function parseTolerance(text: string, metric: Metric): Tolerance {
+  const [, percent] = /^([\d.]+)\s*%$/.exec(text) ?? [];
+  if (percent !== undefined) return { kind: "percent", value: Number(percent) / 100 };
+  const [, points] = /^([\d.]+)\s*points?$/i.exec(text) ?? [];
+  if (points === undefined)
+    return { kind: "absolute", value: parseNumber(text, metric) ?? Number.NaN };
+  if (metric.unit === "share") return { kind: "absolute", value: Number(points) / 100 };
+  throw new ClaimError(`points are for shares, and ${metric.name} is none: write ${points} %`);
+}

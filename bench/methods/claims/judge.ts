@@ -1,0 +1,141 @@
+// Evaluates the claims of an experiment.
+//
+//  1. A claim has one case for each setting that it does not name, and must hold in all of them.
+//  2. All checks of all claims share the error rate (Bonferroni).
+//  3. The case that is farthest from holding gives the claim its verdict and its values.
+
+import {
+  countRunsNeeded,
+  DEFAULT_ERROR_RATE,
+  METHOD_VERSION,
+} from "../../../reports/analysis/compare.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import {
+  type ClaimVerdict,
+  describeCase,
+  type JudgedClaim,
+} from "../../../reports/model/claims.ts";
+import { type Cell, sortCells } from "./cells.ts";
+import { Checker, NOT_PREDICTED, type Outcome, undecided } from "./checker.ts";
+import { type Case, listCases } from "./checks.ts";
+import { type Claim, parseClaim } from "./claim.ts";
+
+/** A claim as it stands in an experiment. */
+export type GivenClaim = Pick<JudgedClaim, "claim" | "published" | "source" | "holds">;
+
+/** Throws ClaimError for a claim that does not fit the cells. */
+export function judgeClaims(given: readonly GivenClaim[], all: readonly Cell[]): JudgedClaim[] {
+  const cells = sortCells(all);
+  const claims = given.map(({ claim }) => parseClaim(claim, cells));
+  const cases = claims.map((claim) => listCases(claim, cells));
+  const checker = new Checker(cells, DEFAULT_ERROR_RATE / countChecks(cases));
+  return claims.map((claim, i) => {
+    const outcomes = evaluateCases(cases[i]!, checker);
+    const { setting, slack: _, ...worst } = findWorst(outcomes);
+    const warning = claim.warning ?? compareRates(claim, worst.verdict, cells, checker);
+    const stored = outcomes.map(({ slack: _, ...each }) => each);
+    return {
+      ...{ ...given[i]!, ...worst, unit: findUnit(claim), method: METHOD_VERSION },
+      ...(warning !== undefined && { warning }),
+      ...(stored.length > 1 && { worst: setting, cases: stored }),
+    };
+  });
+}
+
+export function countChecks(cases: readonly (readonly Case[])[]): number {
+  const count = cases.flat().reduce((sum, each) => sum + each.checks.length, 0);
+  return Math.max(1, count);
+}
+
+export const NO_PARTNER = "no run differs only in the settings that it names: name all that differ";
+
+/**
+ * Returns why no outcome of the planned runs can decide a claim; undefined if some may.
+ *
+ * @param hasOneSeed whether all runs are in virtual time, without repeats
+ */
+export function findUndecidable(text: string, cells: readonly Cell[], hasOneSeed: boolean) {
+  const cases = listCases(parseClaim(text, cells), cells);
+  if (cases.every(({ checks }) => checks.length === 0)) return NO_PARTNER;
+  const checks = cases.flatMap((each) => each.checks);
+  const hasTwoEntries = checks.some(
+    ({ cell, other }) => other !== undefined && other.cell !== cell,
+  );
+  return hasOneSeed && hasTwoEntries
+    ? "it compares entries, which needs `repeat: 3` or more"
+    : undefined;
+}
+
+function evaluateCases(cases: readonly Case[], checker: Checker) {
+  return cases.map(({ setting, checks }) => {
+    if (checks.length === 0) return { setting, ...undecided(NO_PARTNER) };
+    const outcomes = checks.map((check) => checker.evaluate(check));
+    // The steps of a trend only support its first check, whose ratio is that of the two ends.
+    const deciding = outcomes.filter(
+      ({ verdict }, i) => verdict !== "holds" || !checks[i]!.allowed,
+    );
+    return { setting, ...findWorst(deciding) };
+  });
+}
+
+const VERDICTS: readonly ClaimVerdict[] = ["fails", "undecided", "holds"];
+
+function findWorst<T extends Outcome>(outcomes: readonly T[]): T {
+  // More runs cannot supply a missing prediction, so any other reason is more useful.
+  const isLast = ({ reason }: T) => Number(reason === NOT_PREDICTED);
+  return outcomes.toSorted((a, b) => {
+    const byVerdict = VERDICTS.indexOf(a.verdict) - VERDICTS.indexOf(b.verdict);
+    return byVerdict || isLast(a) - isLast(b) || a.slack - b.slack || 0;
+  })[0]!;
+}
+
+function findUnit({ metric, test }: Claim): string {
+  return "bound" in test && test.bound.kind !== "cells" ? metric.unit : "times";
+}
+
+const OTHER_RATE = new Map([
+  [OPS_PER_SEC, { metric: SETTLED_OPS_PER_SEC, name: "with compactions included" }],
+  [SETTLED_OPS_PER_SEC, { metric: OPS_PER_SEC, name: "without pending compactions" }],
+]);
+
+/** Returns a warning if a claim about one of the two rates has another verdict for the other. */
+function compareRates(
+  claim: Claim,
+  verdict: ClaimVerdict,
+  cells: readonly Cell[],
+  checker: Checker,
+): string | undefined {
+  const other = OTHER_RATE.get(claim.metric);
+  if (other === undefined) return undefined;
+  const { metric, name } = other;
+  const { test } = claim;
+  let swapped: Claim = { ...claim, metric };
+  if ("bound" in test && test.bound.kind === "cells") {
+    if (test.bound.metric !== claim.metric) return undefined;
+    swapped = { ...swapped, test: { ...test, bound: { ...test.bound, metric } } };
+  }
+  const { reason: _, ...worst } = findWorst(evaluateCases(listCases(swapped, cells), checker));
+  if (worst.verdict === verdict || worst.interval === undefined) return undefined;
+  const outcome = worst.verdict === "undecided" ? "is undecided" : worst.verdict;
+  return `${name} (${metric.name}) it ${outcome}: ${describeCase(worst, findUnit(claim))}`;
+}
+
+/** How much runs with equal settings often vary, and the differences that a reader asks for. */
+const USUAL_DEVIATION = 0.05;
+const DIFFERENCES = [0.1, 0.2];
+
+/** Says how many repeats the claims need. Throws ClaimError as `judgeClaims` does. */
+export function repeatsText(given: readonly GivenClaim[], cells: readonly Cell[]): string {
+  const count = countChecks(given.map(({ claim }) => listCases(parseClaim(claim, cells), cells)));
+  const needed = DIFFERENCES.map((difference) => {
+    const repeats = countRunsNeeded({
+      ratio: 1 + difference,
+      deviation: USUAL_DEVIATION,
+      errorRate: DEFAULT_ERROR_RATE / count,
+      entries: cells.length,
+    });
+    return `${100 * difference} % takes ${repeats} repeats`;
+  });
+  const comparisons = count === 1 ? "1 comparison" : `${count} comparisons`;
+  return `${comparisons}: if runs vary by 5 %, a difference of ${needed.join(", one of ")}`;
+}

@@ -1,0 +1,185 @@
+// Compares a repeated result with its original, for `run RESULT`.
+//
+//  1. Metrics of algorithms, such as write amplification, are the same on any machine. They become
+//     claims about their values, and so does everything that was computed.
+//  2. Speeds belong to a machine. Their ratios are compared (reports/analysis/agreement.ts) for the entries
+//     that the reports of both results rank.
+//  3. Everything else is listed with the reason why it was not compared.
+
+import {
+  AGREEMENT_CLAIM,
+  CLAIM_VERDICT_BY_OUTCOME,
+  comparePairs,
+  formatCounts,
+  roundValue,
+} from "../../../reports/analysis/agreement.ts";
+import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
+import {
+  type ComparisonSet,
+  comparisonSets,
+  conditionsKey,
+  measuresHarness,
+  spread,
+  subjectsOf,
+} from "../../../reports/analysis/groups.ts";
+import { findMetric, readSamples } from "../../../reports/analysis/metrics.ts";
+import { RANKING_RUNS_MIN, setVerdict, unrankable } from "../../../reports/analysis/verdict.ts";
+import type { Agreement, RepeatedSet } from "../../../reports/model/agreement.ts";
+import type { JudgedClaim } from "../../../reports/model/claims.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import { formatNames } from "../../../reports/text/format.ts";
+import { survivalText } from "../../../reports/text/survival.ts";
+import { type Cell, cellsOf } from "./cells.ts";
+import { type GivenClaim, judgeClaims } from "./judge.ts";
+
+/** Something that was not compared. */
+interface Omission {
+  readonly name: string;
+  readonly reason: string;
+}
+
+/** Measured metrics that are the same on any machine. */
+const BY_VALUE = ["writeAmplification", "spaceAmplification", "staleReads"];
+
+/** Smaller shares are 0.00 %. */
+const WRITTEN_FROM = 1e-4;
+
+/** Step 1. Returns the claims that the rows themselves support, and the others as omissions. */
+export function deriveClaims(rows: readonly Row[]): { given: GivenClaim[]; omitted: Omission[] } {
+  const cells = cellsOf(rows);
+  const all = cells.flatMap((cell) => claimValues(cell, cells));
+  const judged = judgeClaims(
+    all.map(({ given }) => given),
+    cells,
+  );
+  const omitted = judged.flatMap(({ verdict, measured, reason }, i) => {
+    // A reason beside a measured value has numbers of its own, and would fill a line each.
+    const why = measured === undefined && reason !== undefined ? reason : "its runs vary too much";
+    return verdict === "holds" ? [] : [{ name: all[i]!.name, reason: `in the original: ${why}` }];
+  });
+  const given = all.filter((_, i) => judged[i]!.verdict === "holds").map(({ given }) => given);
+  return { given, omitted };
+}
+
+function claimValues(cell: Cell, cells: readonly Cell[]): { name: string; given: GivenClaim }[] {
+  return Object.keys(cell.rows[0]!.figures ?? {})
+    .concat(BY_VALUE)
+    .flatMap((metricName) => {
+      const metric = findMetric(metricName);
+      const value = metric && spread(cell.rows.map(metric.read))?.median;
+      if (value === undefined) return [];
+      const isShare = metric!.unit === "share";
+      const text = isShare ? `${(100 * value).toFixed(2)} %` : String(Number(value.toPrecision(4)));
+      const test =
+        metricName === "staleReads"
+          ? `within 2 points of ${text}`
+          : value >= WRITTEN_FROM
+            ? `within 10 % of ${text}`
+            : `< ${isShare ? "0.01 %" : "0.1"}`;
+      const name = [...listSelectors(cell, cells), metricName].join(" ");
+      return [{ name, given: { claim: `${name} ${test}`, published: text } }];
+    });
+}
+
+/** Returns the settings in which a cell differs from others. */
+function listSelectors({ settings }: Cell, cells: readonly Cell[]): string[] {
+  return [...settings].flatMap(([name, value]) => {
+    const differs = cells.some((other) => other.settings.get(name) !== value);
+    return differs ? [`${name}=${String(value).replaceAll(" ", "_")}`] : [];
+  });
+}
+
+/** Steps 2 and 3. @param others omissions of step 1 */
+export function findAgreement(
+  original: Result,
+  rows: readonly Row[],
+  others: readonly Omission[] = [],
+): Agreement {
+  const [before, now] = [original, { ...original, rows: [...rows] }].map((result) => {
+    return comparisonSets([result], subjectsOf([result], [""]));
+  }) as [ComparisonSet[], ComparisonSet[]];
+  const getKey = ({ groups }: ComparisonSet) => conditionsKey(groups[0]!.rows[0]!);
+  const byConditions = new Map(now.map((set) => [getKey(set), set]));
+  const matched = before
+    .filter(({ groups }) => groups.length > 1)
+    .map((set) => {
+      // Conditions that a command derives from the machine may differ, such as a cache size.
+      const other = byConditions.get(getKey(set)) ?? now.find(({ title }) => title === set.title);
+      return matchEntries(set, other);
+    });
+  const sets = matched.flatMap(({ set }) => set ?? []);
+  const { undecided, ...compared } = comparePairs(sets);
+  const omitted = [
+    ...matched.flatMap((each) => each.omitted),
+    ...undecided.map((name) => ({ name, reason: "inconclusive in the original" })),
+    ...others,
+  ];
+  return { method: METHOD_VERSION, ...compared, notCompared: groupOmissions(omitted), sets };
+}
+
+type Runs = RepeatedSet["entries"][number]["before"] & {};
+
+function matchEntries(
+  before: ComparisonSet,
+  now: ComparisonSet | undefined,
+): { set?: RepeatedSet; omitted: Omission[] } {
+  const [first, second] = [readRuns(before), now && readRuns(now)];
+  const isRanked = [...(second?.entries.values() ?? [])].some((it) => typeof it !== "string");
+  const hasOtherMetric = isRanked && second!.metric !== first.metric;
+  const omitted: Omission[] = [];
+  const names = new Set([...first.entries.keys(), ...(second?.entries.keys() ?? [])]);
+  const entries = [...names].flatMap((name) => {
+    const then = first.entries.get(name) ?? "missing";
+    const today = hasOtherMetric
+      ? `ranked by ${second!.metric} instead of ${first.metric}`
+      : (second?.entries.get(name) ?? "missing");
+    const omit = (reason: string) => omitted.push({ name: `${name} in ${before.title}`, reason });
+    if (typeof then === "string") omit(`in the original: ${then}`);
+    else if (typeof today === "string") omit(`now: ${today}`);
+    if (typeof then === "string" && typeof today === "string") return [];
+    const runs = typeof then === "string" ? {} : { before: then };
+    return [{ name, ...runs, ...(typeof today !== "string" && { now: today }) }];
+  });
+  if (!entries.some((entry) => entry.before !== undefined)) return { omitted };
+  return { set: { title: before.title, metric: first.metric, entries }, omitted };
+}
+
+/** Returns the runs of each entry that the report ranks, and for each other entry the reason. */
+function readRuns(set: ComparisonSet): { metric: string; entries: Map<string, Runs | string> } {
+  const { places, metric } = setVerdict(set);
+  const ranked = new Set(places.flat().map(({ group }) => group));
+  const hasFaults = survivalText(set) !== undefined;
+  const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
+  const entries = groups.map((group): [string, Runs | string] => {
+    const { subject, rows } = group;
+    const runs = [...readSamples(rows, metric)];
+    if (ranked.has(group) && runs.every(([, value]) => value > 0)) {
+      return [subject.name, runs.map(([run, value]) => [run, roundValue(value)])];
+    }
+    if (hasFaults) return [subject.name, "runs with faults are not ranked"];
+    const few = rows.length < RANKING_RUNS_MIN ? `fewer than ${RANKING_RUNS_MIN} runs` : undefined;
+    return [subject.name, unrankable(group, metric) ?? few ?? "the report has no ranking"];
+  });
+  return { metric: metric.name, entries: new Map(entries) };
+}
+
+/** Reasons may contain counts, so hundreds of entries can have hundreds of reasons. */
+const REASONS_MAX = 10;
+
+function groupOmissions(omitted: readonly Omission[]): Agreement["notCompared"] {
+  const groups = [...Map.groupBy(omitted, ({ reason }) => reason)];
+  groups.sort((a, b) => b[1].length - a[1].length);
+  const rest = groups.splice(REASONS_MAX).flatMap(([, some]) => some);
+  if (rest.length > 0) groups.push(["other reasons", rest]);
+  return groups.map(([reason, some]) => {
+    return { reason, names: formatNames(some.map(({ name }) => name)) };
+  });
+}
+
+/** Returns the outcome of all pairs as one claim. Speeds never decide the exit code. */
+export function claimAgreement(agreement: Agreement, source: string): JudgedClaim[] {
+  if (agreement.outcome === undefined) return [];
+  const verdict = CLAIM_VERDICT_BY_OUTCOME[agreement.outcome];
+  const about = { claim: AGREEMENT_CLAIM, source, holds: "here", method: METHOD_VERSION } as const;
+  return [{ ...about, verdict, unit: "times", reason: formatCounts(agreement) }];
+}

@@ -1,0 +1,306 @@
+// The statistical tests of the gate: whether and by what factor two samples differ, and a
+// correction for multiple tests.
+
+import assert from "node:assert";
+import { normalBelow } from "../../../reports/analysis/distributions.ts";
+
+/** Largest number of values per side for the exact test. */
+const EXACT_MAX = 50;
+
+interface RankSum {
+  /** 0 to the product of the sizes, in steps of 0.5. */
+  readonly u: number;
+  /** Probability of this U or a lower one without a difference; below, of this or a higher one. */
+  readonly less: number;
+  readonly greater: number;
+  readonly twoSided: number;
+}
+
+/**
+ * The rank-sum test of Mann and Whitney (Annals of Mathematical Statistics 18, 1947): are the
+ * values of one sample larger than those of another? It assumes nothing about their distribution.
+ *
+ * Steps:
+ *  1. U is the number of pairs (a, b) in which a is larger; a tie counts as half a pair.
+ *  2. Up to EXACT_MAX values per side, count how many partitions of the pooled values into samples
+ *     of these sizes give each U (Klotz, 1966, for ties). Groups of equal values are processed in
+ *     ascending order: those in the first sample exceed all previous ones in the second.
+ *  3. Beyond, use the normal distribution with corrections for ties and continuity.
+ *
+ * @param a any numbers but NaN; neither sample is empty
+ */
+export function mannWhitney(a: readonly number[], b: readonly number[]): RankSum {
+  assert(a.length > 0 && b.length > 0, "samples have values");
+  const groups = tieGroups(a, b);
+  const u = uOf(groups);
+  const isExact = Math.max(a.length, b.length) <= EXACT_MAX;
+  const [less, greater] = isExact
+    ? exactTails(groups, a.length, b.length, u)
+    : normalTails(groups, a.length, b.length, u);
+  return { u, less, greater, twoSided: Math.min(1, 2 * Math.min(less, greater)) };
+}
+
+/**
+ * Without ties: the highest number of pairs that U is below with a probability of at most `tail`; 0
+ * when there is none. A confidence interval excludes this many pairwise differences at each end.
+ */
+function pairsBeyond(sizeA: number, sizeB: number, tail: number): number {
+  if (Math.max(sizeA, sizeB) > EXACT_MAX) {
+    const { mean, deviation } = normalLaw([], sizeA, sizeB);
+    let pairs = Math.floor(mean);
+    while (pairs > 0 && normalBelow((pairs - 0.5 - mean) / deviation) > tail) pairs--;
+    return pairs;
+  }
+  const law = untiedLaw(sizeA, sizeB);
+  let below = law[0]!;
+  let pairs = 0;
+  while (below <= tail) below += law[++pairs]!;
+  return pairs;
+}
+
+/** The lowest two-sided p for samples of these sizes: all of one are above the other. */
+export function lowestP(sizeA: number, sizeB: number): number {
+  let ways = 1;
+  for (let i = 1; i <= sizeA; i++) ways *= (sizeB + i) / i;
+  return Math.min(1, 2 / ways);
+}
+
+/** A group of equal values, with their number in each sample. */
+interface TieGroup {
+  readonly inA: number;
+  readonly inB: number;
+}
+
+/** Groups of equal values in ascending order. */
+function tieGroups(a: readonly number[], b: readonly number[]): TieGroup[] {
+  const counts = new Map<number, { inA: number; inB: number }>();
+  const groupOf = (value: number) => {
+    const found = counts.get(value) ?? { inA: 0, inB: 0 };
+    counts.set(value, found);
+    return found;
+  };
+  for (const value of a) groupOf(value).inA++;
+  for (const value of b) groupOf(value).inB++;
+  return [...counts].sort(([x], [y]) => x - y).map(([, group]) => group);
+}
+
+/** Implements step 1. */
+function uOf(groups: readonly TieGroup[]): number {
+  let u = 0;
+  let belowInB = 0;
+  for (const { inA, inB } of groups) {
+    u += inA * (belowInB + inB / 2);
+    belowInB += inB;
+  }
+  return u;
+}
+
+function exactTails(
+  groups: readonly TieGroup[],
+  sizeA: number,
+  sizeB: number,
+  u: number,
+): [less: number, greater: number] {
+  const sizes = groups.map(({ inA, inB }) => inA + inB);
+  const isTied = sizes.some((size) => size > 1);
+  const law = isTied ? lawOf(sizes, sizeA, sizeB, 2) : untiedLaw(sizeA, sizeB);
+  const at = isTied ? 2 * u : u;
+  const sum = (from: number, to: number) =>
+    law.subarray(from, to).reduce((chance, each) => chance + each, 0);
+  // Each tail is summed from its own end, since 1 - the other would lose small values in rounding.
+  return [Math.min(1, sum(0, at + 1)), Math.min(1, sum(at, law.length))];
+}
+
+const untiedLaws = new Map<string, Float64Array>();
+
+function untiedLaw(sizeA: number, sizeB: number): Float64Array {
+  const key = `${sizeA} ${sizeB}`;
+  let law = untiedLaws.get(key);
+  if (law === undefined) {
+    law = lawOf(new Array(sizeA + sizeB).fill(1), sizeA, sizeB, 1);
+    untiedLaws.set(key, law);
+  }
+  return law;
+}
+
+/**
+ * Step 2: the probabilities of `steps` times U = 0, 1, 2, ...
+ *
+ * @param sizes of the groups of equal values, in ascending order of value
+ * @param steps per unit of U: 2 with ties, else 1
+ */
+function lawOf(sizes: readonly number[], sizeA: number, sizeB: number, steps: 1 | 2): Float64Array {
+  const width = steps * sizeA * sizeB + 1;
+  // ways[k][v]: partitions with k values in the first sample so far, and `steps` times U = v.
+  let ways = emptyWays(sizeA, width);
+  ways[0]![0] = 1;
+  let dealt = 0;
+  for (const size of sizes) {
+    const next = emptyWays(sizeA, width);
+    for (let had = Math.max(0, dealt - sizeB); had <= Math.min(sizeA, dealt); had++) {
+      const inB = dealt - had;
+      const highest = steps * had * inB;
+      const from = ways[had]!;
+      let choices = 1;
+      for (let taken = 0; taken <= size && had + taken <= sizeA; taken++) {
+        const left = size - taken;
+        if (inB + left <= sizeB) {
+          const gain = steps * taken * (inB + left / 2);
+          const to = next[had + taken]!;
+          for (let v = 0; v <= highest; v++) to[v + gain]! += choices * from[v]!;
+        }
+        choices *= left / (taken + 1);
+      }
+    }
+    ways = next;
+    dealt += size;
+  }
+  const counts = ways[sizeA]!;
+  const all = counts.reduce((sum, count) => sum + count, 0);
+  return counts.map((count) => count / all);
+}
+
+function emptyWays(sizeA: number, width: number): Float64Array[] {
+  return Array.from({ length: sizeA + 1 }, () => new Float64Array(width));
+}
+
+/** Implements step 3. */
+function normalTails(
+  groups: readonly TieGroup[],
+  sizeA: number,
+  sizeB: number,
+  u: number,
+): [less: number, greater: number] {
+  const sizes = groups.map(({ inA, inB }) => inA + inB);
+  const { mean, deviation } = normalLaw(sizes, sizeA, sizeB);
+  if (deviation === 0) return [1, 1];
+  return [normalBelow((u + 0.5 - mean) / deviation), normalBelow(-(u - 0.5 - mean) / deviation)];
+}
+
+function normalLaw(
+  sizes: readonly number[],
+  sizeA: number,
+  sizeB: number,
+): { mean: number; deviation: number } {
+  const all = sizeA + sizeB;
+  const ties = sizes.reduce((sum, size) => sum + size ** 3 - size, 0);
+  const variance = ((sizeA * sizeB) / 12) * (all + 1 - ties / (all * (all - 1)));
+  return { mean: (sizeA * sizeB) / 2, deviation: Math.sqrt(variance) };
+}
+
+/**
+ * The signed-rank test (Wilcoxon, Biometrics Bulletin 1, 1945) for paired values. It ignores
+ * influences that affect both values of a pair alike. Returns the two-sided p.
+ *
+ * Steps:
+ *  1. Rank the logarithms of the ratios by absolute value; equal ones share their ranks. Pairs
+ *     without a difference are excluded.
+ *  2. W is the sum of the ranks of positive logarithms. Without a difference each sign has the same
+ *     probability: count all combinations, rank by rank.
+ *  3. The estimate is the median of the means of all pairs of these logarithms, including each with
+ *     itself (Hodges and Lehmann, 1963). The interval excludes as many of them at each end as W is
+ *     below with half of the allowed error.
+ *
+ * @param ratios above 0
+ */
+export function signedRank(ratios: readonly number[]): number {
+  const logs = ratios.map(Math.log).filter((log) => log !== 0);
+  if (logs.length === 0) return 1;
+  const sizes = logs.map(Math.abs).sort((a, b) => a - b);
+  // Ranks are doubled, so that shared ones are integers.
+  const rankOf = (size: number) => sizes.indexOf(size) + sizes.lastIndexOf(size) + 2;
+  const law = signedRankLaw(sizes.map(rankOf));
+  const above = logs.reduce((sum, log) => sum + (log > 0 ? rankOf(log) : 0), 0);
+  // The distribution is symmetric, so both tails can be summed from the lower end.
+  const thinner = Math.min(above, law.length - 1 - above);
+  const tail = law.subarray(0, thinner + 1).reduce((sum, chance) => sum + chance, 0);
+  return Math.min(1, 2 * tail);
+}
+
+/** The factor between head and base. @param error total of both ends of the interval */
+export function pairedShift(ratios: readonly number[], error: number): Shift {
+  const logs = ratios.map(Math.log);
+  const means = logs.flatMap((a, i) => logs.slice(i).map((b) => (a + b) / 2));
+  means.sort((a, b) => a - b);
+  const middle = means.length >> 1;
+  const upper = means[middle]!;
+  const median = means.length % 2 === 1 ? upper : (upper + means[middle - 1]!) / 2;
+  const law = signedRankLaw(logs.map((_, i) => i + 1));
+  let beyond = 0;
+  for (let below = law[0]!; below <= error / 2; below += law[++beyond]!);
+  const [low, high] = [means[beyond - 1], means[means.length - beyond]];
+  const interval = beyond === 0 ? undefined : ([Math.exp(low!), Math.exp(high!)] as const);
+  return { ratio: Math.exp(median), interval };
+}
+
+/** The lowest two-sided p for this many pairs: all have the same sign. */
+export function lowestPairedP(pairs: number): number {
+  return Math.min(1, 2 ** (1 - pairs));
+}
+
+/** Probabilities of the sums 0, 1, 2, ... when each rank is included or not. */
+function signedRankLaw(ranks: readonly number[]): Float64Array {
+  const law = new Float64Array(ranks.reduce((sum, rank) => sum + rank, 0) + 1);
+  law[0] = 1;
+  let highest = 0;
+  for (const rank of ranks) {
+    highest += rank;
+    for (let sum = highest; sum >= 0; sum--) {
+      law[sum] = (law[sum]! + (sum >= rank ? law[sum - rank]! : 0)) / 2;
+    }
+  }
+  return law;
+}
+
+export interface Shift {
+  /** Head / base; 1 is no change. */
+  readonly ratio: number;
+  /** Undefined when there are too few values for such an interval. */
+  readonly interval: readonly [low: number, high: number] | undefined;
+}
+
+/**
+ * The factor between two samples: the estimate of Hodges and Lehmann (Annals of Mathematical
+ * Statistics 34, 1963), with the interval that corresponds to the test of Mann and Whitney.
+ *
+ * Steps:
+ *  1. Compute all ratios of values of the one to values of the other.
+ *  2. The estimate is the median of these ratios.
+ *  3. The interval excludes as many at each end as U is below with half of the allowed error. If
+ *     the exact test finds a change at that error, the interval therefore excludes 1.
+ *
+ * @param base above 0, as `head` is; neither is empty
+ * @param error total of both ends of the interval: 0.05 for one of 95 %
+ */
+export function shiftOf(base: readonly number[], head: readonly number[], error: number): Shift {
+  const ratios = new Float64Array(base.length * head.length);
+  let at = 0;
+  for (const after of head) for (const before of base) ratios[at++] = after / before;
+  ratios.sort();
+  const middle = ratios.length >> 1;
+  const upper = ratios[middle]!;
+  // The geometric mean gives the same result whichever side is called base.
+  const ratio = ratios.length % 2 === 1 ? upper : Math.sqrt(upper * ratios[middle - 1]!);
+  const beyond = pairsBeyond(base.length, head.length, error / 2);
+  const interval =
+    beyond === 0 ? undefined : ([ratios[beyond - 1]!, ratios[ratios.length - beyond]!] as const);
+  return { ratio, interval };
+}
+
+/**
+ * Adjusts p values for multiple tests (S. Holm, Scandinavian Journal of Statistics 6, 1979): the
+ * lowest p is multiplied by the number of tests, the next by one less, and so on. The probability
+ * of any false alarm is then that of a single test.
+ *
+ * Returns the adjusted values, 0 to 1, in the given order.
+ */
+export function holm(ps: readonly number[]): number[] {
+  const order = ps.map((_, index) => index).sort((a, b) => ps[a]! - ps[b]!);
+  const adjusted = new Array<number>(ps.length);
+  let highest = 0;
+  order.forEach((index, rank) => {
+    highest = Math.max(highest, Math.min(1, (ps.length - rank) * ps[index]!));
+    adjusted[index] = highest;
+  });
+  return adjusted;
+}

@@ -1,0 +1,389 @@
+// Trends of a store's figures over many commits, and whether the latest change is a regression.
+//
+// Each result contributes the median of its runs. Runs of one job share the state of the machine,
+// which varies more between jobs than between runs, so a test that treated runs as independent
+// would find a change in every job.
+
+import {
+  type MetricUnit,
+  OPS_PER_SEC,
+  SETTLED_OPS_PER_SEC,
+} from "../../../reports/analysis/metrics.ts";
+import type { FigureTrend } from "../../../reports/index.ts";
+import { formatCount, formatInstant } from "../../../reports/text/format.ts";
+import { oneLine } from "../../../reports/text/plain-text.ts";
+import {
+  analyzeSeries,
+  type ChangePoint,
+  type ChangePointSettings,
+  likelyPlaces,
+} from "../../measure/change-points.ts";
+import { GateError } from "./gate-error.ts";
+import type { StoredMetric } from "./run-history.ts";
+import {
+  describeOtherWork,
+  FOUND_READS,
+  formatFigure,
+  getMetric,
+  isSpeed,
+  isWorse,
+  summarizeRuns,
+  type Wanted,
+} from "./run-set.ts";
+import { listNames, resolveWanted } from "./selection.ts";
+
+/** With fewer results, a change of 20 % is not detectable at a noise of 5 %. */
+const RESULTS_MIN = 10;
+
+type TrendVerdict = "regressed" | "improved" | "unchanged" | "insufficient";
+
+interface TrendPoint {
+  readonly startedAt: string;
+  readonly commit: string;
+  readonly value: number;
+}
+
+interface Change extends ChangePoint {
+  readonly isRegression: boolean;
+  /** The change came after `after`, and by `until` with 95 % confidence. */
+  readonly after: TrendPoint;
+  readonly until: TrendPoint;
+}
+
+/** One figure measured under constant conditions on the same machine. */
+export interface Trend {
+  /** `lsm readrandom p99` */
+  readonly name: string;
+  readonly unit: MetricUnit;
+  readonly machine: string;
+  readonly configuration: string;
+  readonly conditions: string;
+  readonly points: readonly TrendPoint[];
+  readonly changes: readonly Change[];
+  /** Indexes of the points that were left out of the search for changes. */
+  readonly outliers: readonly number[];
+  /** Whether the newest commit has the figure; others do not count for the verdict. */
+  readonly isCurrent: boolean;
+  readonly verdict: TrendVerdict;
+  /** Sentences that qualify the verdict, or say how the metric's name was read. */
+  readonly notes: readonly string[];
+  /** Whether it prevents a pass: its results are not comparable, or lack a requested metric. */
+  readonly isBlocking?: true;
+}
+
+interface TrendOptions {
+  readonly settings: ChangePointSettings;
+  /** Number of results for which a change counts as new. */
+  readonly recent: number;
+  /** Undefined for the first metric of each store and benchmark, and the settled rate of writes. */
+  readonly wanted?: readonly Wanted[];
+}
+
+/** The results of one store and benchmark under constant conditions, by metric. */
+type Series = ReadonlyMap<string, readonly StoredMetric[]>;
+
+/**
+ * Trends of the newest commit come first.
+ *
+ * @throws GateError GATE_METRIC when no result has a requested metric
+ */
+export function trendsOf(metrics: readonly StoredMetric[], options: TrendOptions): Trend[] {
+  const newest = metrics.at(-1);
+  if (newest === undefined) return [];
+  const subjects = [...new Set(metrics.map(({ subject }) => subject))];
+  const selectors = options.wanted?.map((each) => resolveWanted(each, subjects));
+  const unknown = selectors?.find(({ matches }) => {
+    return !metrics.some(({ subject, figure }) => matches({ of: subject, figure }));
+  });
+  if (unknown !== undefined) {
+    const has = `${listNames(metrics.map(({ figure }) => figure))} of ${subjects.join(", ")}`;
+    const message = `no metric of the history is "${unknown.text}"; it has ${has}`;
+    throw new GateError("GATE_METRIC", message);
+  }
+  const like = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
+    return JSON.stringify([subject, conditions, machine, configuration]);
+  });
+  const trends = [...like.values()].flatMap((all) => {
+    const series = Map.groupBy(all, ({ figure }) => figure);
+    const analyze = (figure: string) => analyzeMetric(series, figure, newest, options);
+    if (selectors === undefined) return listDefaults(series).map(analyze);
+    return [...series.keys()].flatMap((figure) => {
+      const said = selectors.filter(({ matches }) => matches({ of: all[0]!.subject, figure }));
+      if (said.length === 0) return [];
+      const trend = analyze(figure);
+      return { ...trend, notes: [...trend.notes, ...said.flatMap(({ note }) => note ?? [])] };
+    });
+  });
+  return trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
+}
+
+/** The worst verdict over the metrics of the newest commit. Short series do not count. */
+export function overallOf(trends: readonly Trend[]): TrendVerdict {
+  const verdicts = trends.filter(({ isCurrent }) => isCurrent).map(({ verdict }) => verdict);
+  if (verdicts.includes("regressed")) return "regressed";
+  if (trends.some(({ isBlocking }) => isBlocking)) return "insufficient";
+  const order = ["improved", "unchanged"] as const;
+  return order.find((verdict) => verdicts.includes(verdict)) ?? "insufficient";
+}
+
+/** A result has its most important metric first. */
+function listDefaults(series: Series): string[] {
+  const first = [...series.keys()].filter(isSpeed).slice(0, 1);
+  const rates = new Set(series.get(OPS_PER_SEC.name)?.map(({ runs }) => runs.join()));
+  // Without writes the two rates are one number.
+  const writes = series.get(SETTLED_OPS_PER_SEC.name)?.some(({ runs }) => !rates.has(runs.join()));
+  return writes ? [...first, SETTLED_OPS_PER_SEC.name] : first;
+}
+
+/** Finds the trend of a metric, and qualifies it by the other metrics of the series. */
+function analyzeMetric(
+  series: Series,
+  figure: string,
+  newest: StoredMetric,
+  options: TrendOptions,
+): Trend {
+  const find = (name: string) => {
+    const metrics = series.get(name);
+    const isCurrent = metrics?.some((metric) => isSameCommit(metric, newest)) ?? false;
+    return metrics && trendOf(metrics, isCurrent, options);
+  };
+  const trend = find(figure)!;
+  const rates = series.get(OPS_PER_SEC.name) ?? [];
+  if (!rates.some((metric) => isSameCommit(metric, newest))) return trend;
+  const lacking = rates.length - trend.points.length;
+  if (lacking > 0 && (!trend.isCurrent || trend.verdict === "insufficient")) {
+    const notes = [`${lacking} of ${rates.length} results lack it, so it has no verdict`];
+    return { ...trend, notes, ...(options.wanted && { isBlocking: true }) };
+  }
+  const { kind } = getMetric({ figure });
+  if (trend.verdict !== "improved" || kind === "outcome") return trend;
+  const findShare = ({ startedAt }: TrendPoint) => {
+    const reads = series.get(FOUND_READS.name)?.find((each) => each.startedAt === startedAt);
+    return reads && summarizeRuns({ ...reads, values: reads.runs });
+  };
+  const before = trend.changes.at(-1)!.after;
+  const otherWork = describeOtherWork(findShare(before), findShare(trend.points.at(-1)!));
+  if (otherWork !== undefined) {
+    return { ...trend, verdict: "insufficient", notes: [otherWork], isBlocking: true };
+  }
+  if (kind === "cost" || find(OPS_PER_SEC.name)?.verdict !== "improved") return trend;
+  const { verdict = "insufficient" } = find(SETTLED_OPS_PER_SEC.name) ?? {};
+  if (verdict === "improved" || verdict === "insufficient") return trend;
+  const notes = ["the gain does not count: none is established with compactions included"];
+  return { ...trend, verdict: "unchanged", notes };
+}
+
+function isSameCommit(metric: StoredMetric, newest: StoredMetric): boolean {
+  if (metric.commit === "") return metric.startedAt === newest.startedAt;
+  return metric.commit === newest.commit;
+}
+
+function trendOf(
+  metrics: readonly StoredMetric[],
+  isCurrent: boolean,
+  { settings, recent }: TrendOptions,
+): Trend {
+  const { figure, machine, configuration, conditions } = metrics[0]!;
+  const metric = getMetric({ figure });
+  const { unit } = metric;
+  const points = metrics.map(({ startedAt, commit, runs }) => {
+    return { startedAt, commit, value: summarizeRuns({ figure, values: runs })! };
+  });
+  const values = points.map(({ value }) => value);
+  const { points: changePoints, outliers } = analyzeSeries(values, settings);
+  const changes = changePoints.map((found, i, all): Change => {
+    const isRegression = isWorse(metric, found.meanBefore, found.meanAfter);
+    const indexes = [...values.keys()]
+      .slice(all[i - 1]?.index, all[i + 1]?.index)
+      .filter((index) => !outliers.includes(index));
+    const levels = indexes.map((index) => values[index]!);
+    const [first, last] = likelyPlaces(levels, indexes.indexOf(found.index));
+    return {
+      ...found,
+      ...{ isRegression, after: points[indexes[first - 1]!]!, until: points[indexes[last]!]! },
+    };
+  });
+  const newest = changes.at(-1);
+  const isNews = newest !== undefined && newest.index >= points.length - recent;
+  const told = isNews ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
+  return {
+    ...{ name: nameOf(metrics[0]!), unit, machine, configuration, conditions },
+    ...{ points, changes, outliers, isCurrent, notes: [] },
+    verdict: points.length < RESULTS_MIN ? "insufficient" : told,
+  };
+}
+
+function nameOf({ subject, figure }: StoredMetric): string {
+  return `${subject} ${figure}`;
+}
+
+/** Smaller values of p are not exact, and shown as an upper bound. */
+const P_SHOWN_MIN = 0.0001;
+
+/** A public format: only additions are allowed. */
+interface TrendDocument {
+  readonly verdict: TrendVerdict;
+  readonly metrics: readonly {
+    readonly name: string;
+    readonly unit: string;
+    readonly machine: Readonly<Record<string, string>>;
+    readonly configuration: Readonly<Record<string, string>>;
+    readonly conditions: readonly string[];
+    /** Whether the newest commit has the figure; others do not count for the overall verdict. */
+    readonly current: boolean;
+    readonly results: number;
+    readonly verdict: TrendVerdict;
+    /** Sentences that qualify the verdict; absent without any. */
+    readonly notes?: readonly string[];
+    readonly changePoints: readonly {
+      /** Index of the first result on the new level, from the oldest. */
+      readonly index: number;
+      /** The change came after the first commit and by the second, with 95 % confidence. */
+      readonly commits: readonly [string | null, string | null];
+      readonly startedAt: string;
+      readonly before: number;
+      readonly after: number;
+      /** Positive when the figure rose, whether that is better or worse; null from 0. */
+      readonly changePercent: number | null;
+      readonly p: number;
+      readonly verdict: "regressed" | "improved";
+    }[];
+    /** Results that were left out of the search for changes; absent without any. */
+    readonly outliers?: readonly {
+      readonly index: number;
+      readonly commit: string | null;
+      readonly value: number;
+    }[];
+  }[];
+}
+
+export function trendDocument(trends: readonly Trend[]): TrendDocument {
+  return {
+    verdict: overallOf(trends),
+    metrics: trends.map((trend) => ({
+      ...{ name: trend.name, unit: trend.unit },
+      machine: JSON.parse(trend.machine),
+      configuration: JSON.parse(trend.configuration),
+      conditions: JSON.parse(trend.conditions),
+      ...{ current: trend.isCurrent, results: trend.points.length, verdict: trend.verdict },
+      ...(trend.notes.length > 0 && { notes: trend.notes }),
+      changePoints: trend.changes.map((change) => ({
+        index: change.index,
+        commits: [change.after.commit || null, change.until.commit || null],
+        startedAt: trend.points[change.index]!.startedAt,
+        ...{ before: change.meanBefore, after: change.meanAfter },
+        changePercent: change.meanBefore === 0 ? null : Number((100 * changeOf(change)).toFixed(3)),
+        p: change.p,
+        verdict: change.isRegression ? "regressed" : "improved",
+      })),
+      ...(trend.outliers.length > 0 && {
+        outliers: trend.outliers.map((index) => {
+          const { commit, value } = trend.points[index]!;
+          return { index, commit: commit || null, value };
+        }),
+      }),
+    })),
+  };
+}
+
+export function trendText(trends: readonly Trend[]): string {
+  const names = trends.map(({ name }) => name);
+  const lines = trends.flatMap((trend) => {
+    const { name, unit, points, changes, verdict, isCurrent } = trend;
+    const now = formatFigure(unit, points.at(-1)!.value);
+    const told = isCurrent ? verdict : "not measured any more";
+    const isOneOfMany = names.indexOf(name) !== names.lastIndexOf(name);
+    return [
+      `${name}: ${told}, ${now}, ${formatCount(points.length)} results`,
+      ...(isOneOfMany ? [`  ${wayOf(trend)}`] : []),
+      ...changes.map((change) => `  ${changeText(trend, change)}`),
+      ...[...describeOutliers(trend), ...trend.notes].map((line) => `  ${line}`),
+    ];
+  });
+  return `${[...lines, "", headline(trends)].map(oneLine).join("\n")}\n`;
+}
+
+export function headline(trends: readonly Trend[]): string {
+  const verdict = overallOf(trends);
+  const blocking = trends.find(({ isBlocking }) => isBlocking);
+  if (verdict === "insufficient" && blocking) {
+    return `${verdict}: ${blocking.name}: ${blocking.notes[0]}`;
+  }
+  if (verdict === "insufficient") return `${verdict}: it takes ${RESULTS_MIN} results to tell`;
+  const those = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
+  return `${verdict}: ${those.map(({ name }) => name).join(", ")}`;
+}
+
+const CHART_UNITS: Readonly<Record<MetricUnit, FigureTrend["y"]>> = {
+  ...{ "ops/s": "rate", ns: "nanoseconds", bytes: "bytes", times: "times" },
+  ...{ share: "percent", count: "count", periods: "count" },
+};
+
+/** Converts a trend for the page. */
+export function figureTrendOf(trend: Trend): FigureTrend {
+  const { name, unit, points, changes, outliers, verdict, isCurrent } = trend;
+  const values = points.filter((_, i) => !outliers.includes(i)).map(({ value }) => value);
+  const first =
+    changes[0]?.meanBefore ?? values.reduce((sum, value) => sum + value) / values.length;
+  const told = isCurrent ? verdict : "not measured any more";
+  const sentences = [
+    told,
+    ...changes.map((change) => changeText(trend, change)),
+    ...describeOutliers(trend),
+    ...trend.notes,
+    wayOf(trend),
+  ];
+  const scale = unit === "share" ? 100 : 1;
+  return {
+    ...{ name, y: CHART_UNITS[unit] },
+    points: points.map((point) => ({ commit: pointName(point), value: scale * point.value })),
+    levels: [
+      { from: 0, mean: scale * first },
+      ...changes.map(({ index, meanAfter }) => ({ from: index, mean: scale * meanAfter })),
+    ],
+    caption: `${sentences.join(". ")}.`,
+  };
+}
+
+/** `12.3 % worse between 9f8e7d6c and 1a2b3c4d: 105 k/s to 92.1 k/s, p 0.0003` */
+function changeText({ unit }: Trend, change: Change): string {
+  const { after, until, meanBefore, meanAfter, isRegression, p } = change;
+  const percent = meanBefore === 0 ? "" : `${Math.abs(100 * changeOf(change)).toFixed(1)} % `;
+  const figures = [meanBefore, meanAfter].map((value) => formatFigure(unit, value)).join(" to ");
+  const chance = p < P_SHOWN_MIN ? `p below ${P_SHOWN_MIN}` : `p ${p.toFixed(4)}`;
+  const where = `between ${pointName(after)} and ${pointName(until)}`;
+  return `${percent}${isRegression ? "worse" : "better"} ${where}: ${figures}, ${chance}`;
+}
+
+/** A long history has too many outliers to list, and the newest may be the start of a change. */
+const OUTLIERS_SHOWN_MAX = 5;
+
+/** `left out as an outlier: 9f8e7d6c (10.2 k/s)`; no line without outliers. */
+function describeOutliers({ unit, points, outliers }: Trend): string[] {
+  if (outliers.length === 0) return [];
+  const shown = outliers.slice(-OUTLIERS_SHOWN_MAX).map((index) => {
+    return `${pointName(points[index]!)} (${formatFigure(unit, points[index]!.value)})`;
+  });
+  const earlier = outliers.length - shown.length;
+  const list = [...shown, ...(earlier > 0 ? [`and ${earlier} earlier`] : [])].join(", ");
+  return [`left out as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`];
+}
+
+/** The abbreviated commit, or the time of the measurement. */
+function pointName({ commit, startedAt }: TrendPoint): string {
+  return commit === "" ? formatInstant(startedAt) : commit.slice(0, 8);
+}
+
+/** Machine, configuration and conditions, which distinguish trends of the same name. */
+function wayOf({ machine, configuration, conditions }: Trend): string {
+  const named = Object.entries(JSON.parse(configuration) as Record<string, string>);
+  return [
+    ...Object.values(JSON.parse(machine) as Record<string, string>),
+    ...named.map(([name, value]) => `${name} ${value}`),
+    ...(JSON.parse(conditions) as string[]),
+  ].join(", ");
+}
+
+function changeOf({ meanBefore, meanAfter }: Change): number {
+  return meanAfter / meanBefore - 1;
+}

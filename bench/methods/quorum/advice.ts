@@ -1,0 +1,452 @@
+// Summarizes the measurements for each N, R and W, and recommends the cheapest choice that meets
+// the user's requirements.
+
+import { z } from "zod";
+import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
+import { decodeBase64 } from "../../../reports/hdr/codec.ts";
+import { Histogram } from "../../../reports/hdr/histogram.ts";
+import { costsSchema, type Row, type Staleness } from "../../../reports/model/result.ts";
+import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
+import { CENTRE } from "../../measure/centres.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { percentileRange } from "../../staleness/confidence.ts";
+import {
+  alwaysMeet,
+  countDurableLosses,
+  type Losses,
+  lossesSurvived,
+  replicasWaitedFor,
+} from "../../stores/measured-cluster.ts";
+
+const interval = z.tuple([z.number(), z.number()]);
+const waits = z.object({
+  ...{ p50: z.number(), p99: z.number(), p999: z.number() },
+  /** The 95 % confidence interval of the 99th percentile. */
+  p99Interval: interval.optional(),
+});
+/** How long stale reads were behind: from the first write that one missed to its own start. */
+const ages = z.object({ p50: z.number(), p99: z.number(), max: z.number() });
+const losses = z.object({ nodes: z.int(), centres: z.int() });
+
+export const quorumRowSchema = z.object({
+  /** Number of replicas per key, over all data centres. */
+  n: z.int(),
+  /** Replicas that a read waits for, also if a level is given; below, the same for a write. */
+  r: z.int(),
+  w: z.int(),
+  /** The level of both reads and writes; null if they were given as counts, or differ. */
+  level: z.string().nullable(),
+  /** Present for levels. */
+  readLevel: z.string().optional(),
+  writeLevel: z.string().optional(),
+  sloppy: z.boolean(),
+  faults: z.array(z.string()),
+  fanout: z.string(),
+  opsPerSec: z.number(),
+  readLatencyNs: waits,
+  writeLatencyNs: waits,
+  /** Share of reads that missed a write acknowledged before they began, 0 to 1. */
+  staleReadFraction: z.number(),
+  /** The 95 % confidence interval of that share. */
+  staleReadInterval: interval,
+  /** Absent without stale reads. */
+  staleForMs: ages.optional(),
+  /**
+   * Whether every read must see all writes that were acknowledged before it, whichever replicas
+   * answer. If not, its share of stale reads is merely what was seen.
+   */
+  promisesFresh: z.boolean().optional(),
+  /** Stale reads of the same setting while nodes or data centres were cut off from the others. */
+  withLoss: z
+    .object({
+      of: z.array(z.string()),
+      staleReadFraction: z.number(),
+      staleReadInterval: interval,
+      staleForMs: ages.optional(),
+    })
+    .optional(),
+  /** Stale reads by data centre of the reader; absent with a single centre. */
+  centres: z
+    .record(
+      z.string(),
+      z.object({
+        clients: z.int(),
+        reads: z.int(),
+        staleReads: z.int(),
+        /** Share, 0 to 1. */
+        staleReadFraction: z.number(),
+      }),
+    )
+    .optional(),
+  /** Replicas, or whole data centres, whose loss still allows requests; present for levels. */
+  survives: losses.optional(),
+  readsSurvive: losses.optional(),
+  writesSurvive: losses.optional(),
+  /** Replicas, or data centres, that can be destroyed without losing an acknowledged write. */
+  durableAgainst: losses.optional(),
+  /** A second run that was slowed down to span many round trips; its staleness counts if worse. */
+  pacedRun: z.object({ clients: z.int(), thinkMs: z.number(), elapsedMs: z.number() }).optional(),
+  /** Present if the prediction is well outside the interval of the measured share. */
+  farFromPrediction: z.literal(true).optional(),
+  /** PBS's prediction from the latencies and gaps of the run; null if the model does not apply. */
+  predictedStaleFraction: z.number().nullable(),
+  lostUpdates: z.int(),
+  /** Share of the time in which requests were answered, 0 to 1. */
+  availability: z.number(),
+  /** The costs of the run have the fields of a result; virtual time has none. */
+  costs: costsSchema.optional(),
+});
+
+export type QuorumRow = z.infer<typeof quorumRowSchema>;
+
+const VOTES = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
+
+const READS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
+
+/** The figures of a run on a cluster with judged reads. */
+export function quorumRowOf(row: Row, run: PlannedRun): QuorumRow {
+  const { cluster, staleness } = row;
+  const { predicted, lostUpdates, withLoss, pacedRun } = staleness!;
+  return {
+    ...{ n: cluster!.n, ...waitedFor(row, run), level: cluster!.level ?? null },
+    sloppy: cluster!.sloppy ?? false,
+    faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
+    fanout: cluster!.fanOut ?? "all",
+    opsPerSec: row.opsPerSec,
+    readLatencyNs: waitsOf(row, (operation) => READS.has(operation)),
+    writeLatencyNs: waitsOf(row, (operation) => !READS.has(operation)),
+    ...staleReadsOf(staleness!),
+    ...centresOf(row),
+    ...(withLoss && { withLoss: { of: withLoss.of, ...staleReadsOf(withLoss) } }),
+    ...(pacedRun && { pacedRun }),
+    ...(isFarFromPrediction(staleness!) && { farFromPrediction: true }),
+    predictedStaleFraction: predicted?.staleFraction ?? null,
+    lostUpdates,
+    availability: row.availability ?? 1,
+    ...(row.costs === undefined ? {} : { costs: row.costs }),
+  };
+}
+
+function staleReadsOf({
+  reads,
+  staleReads,
+  interval,
+  behindMs,
+}: Pick<Staleness, "reads" | "staleReads" | "interval" | "behindMs">): Pick<
+  QuorumRow,
+  "staleReadFraction" | "staleReadInterval" | "staleForMs"
+> {
+  return {
+    staleReadFraction: reads === 0 ? 0 : staleReads / reads,
+    staleReadInterval: interval,
+    ...(behindMs === undefined ? {} : { staleForMs: behindMs }),
+  };
+}
+
+/** @param rows by the index of their runs; undefined for a run without a row. */
+export function quorumRows(
+  rows: readonly (Row | undefined)[],
+  runs: readonly PlannedRun[],
+): QuorumRow[] {
+  const byIndex = runs.toSorted((a, b) => a.index - b.index);
+  return byIndex.flatMap((run) => {
+    const row = rows[run.index];
+    return row === undefined ? [] : [quorumRowOf(row, run)];
+  });
+}
+
+/** What requests wait for and so promise, and for levels also the losses that they survive. */
+function waitedFor(
+  { cluster }: Row,
+  { target, cluster: asked }: PlannedRun,
+): Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow> {
+  const { n, conflicts, sloppy = false } = cluster!;
+  // A running cluster reports its replicas; without data centres they are all in a single one.
+  const isToldByRun = target !== "remote" && cluster!.replicas === undefined;
+  const replicas = cluster!.replicas ?? (isToldByRun ? asked!.replicas : { [CENTRE]: n });
+  // A linearizable keyspace needs a majority for each key.
+  const isLinearizable = conflicts === "linearizable";
+  const { read, write } = isLinearizable ? VOTES : asked!;
+  const waits = {
+    r: replicasWaitedFor(replicas, read, "read"),
+    w: replicasWaitedFor(replicas, write, "write"),
+    promisesFresh: alwaysMeet(replicas, { read, write, sloppy }),
+    durableAgainst: countDurableLosses(replicas, write, sloppy),
+  };
+  if (isLinearizable || read.level === undefined || write.level === undefined) return waits;
+  const readsSurvive = lossesSurvived(replicas, read, "read");
+  const writesSurvive = lossesSurvived(replicas, write, "write");
+  const survives = {
+    nodes: Math.min(readsSurvive.nodes, writesSurvive.nodes),
+    centres: Math.min(readsSurvive.centres, writesSurvive.centres),
+  };
+  const levels = { readLevel: read.level, writeLevel: write.level };
+  return { ...waits, ...levels, survives, readsSurvive, writesSurvive };
+}
+
+function centresOf({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
+  const counts = Object.entries(staleness!.centres ?? {});
+  if (counts.length === 0) return {};
+  const centres = counts.map(([dc, { reads, staleReads }]) => {
+    const staleReadFraction = reads === 0 ? 0 : staleReads / reads;
+    return [dc, { clients: cluster!.clients![dc]!, reads, staleReads, staleReadFraction }];
+  });
+  return { centres: Object.fromEntries(centres) };
+}
+
+/** Latencies over all operations of a kind; response times in open loop. */
+function waitsOf(row: Row, isMeant: (operation: string) => boolean): z.infer<typeof waits> {
+  const all = new Histogram();
+  for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
+    const text = responseHistogram ?? serviceHistogram;
+    if (text !== undefined && isMeant(operation)) all.add(decodeBase64(text));
+  }
+  const [p50, p99, p999] = all.valuesAtPercentiles([50, 99, 99.9]);
+  const [low, high] = all.valuesAtPercentiles(percentileRange(99, all.totalCount));
+  return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!] };
+}
+
+// The advice
+
+/** Requirements for a quorum; absent ones are not checked. */
+export interface QuorumWishes {
+  /** Limit for the p99 of reads and writes, in nanoseconds; below, for only one of them. */
+  readonly p99Ns?: number;
+  readonly readP99Ns?: number;
+  readonly writeP99Ns?: number;
+  /** Largest share of stale reads, 0 to 1. With losses to survive, also while they last. */
+  readonly staleness?: number;
+  /** Number of lost replicas with which requests must still succeed. */
+  readonly surviveNodes?: number;
+  /** Number of lost data centres with which requests in the others must still succeed. */
+  readonly surviveCentres?: number;
+  /** Whether acknowledged writes must survive each of these losses too. */
+  readonly durable?: boolean;
+}
+
+/** Returns whether the requirements name a loss of replicas or data centres. */
+export function namesLoss({ surviveNodes = 0, surviveCentres = 0 }: QuorumWishes): boolean {
+  return surviveNodes + surviveCentres > 0;
+}
+
+/** Returns whether each loss that the requirements name is within the tolerated ones. */
+export function toleratesLosses({ nodes, centres }: Losses, required: QuorumWishes): boolean {
+  const { surviveNodes = 0, surviveCentres = 0 } = required;
+  return nodes >= surviveNodes && centres >= surviveCentres;
+}
+
+/** Returns whether acknowledged writes survive each loss that the requirements name. */
+export function isDurable(row: QuorumRow, required: QuorumWishes): boolean {
+  return toleratesLosses(getDurableLosses(row), required);
+}
+
+export function getDurableLosses({ w, durableAgainst }: QuorumRow): Losses {
+  return durableAgainst ?? { nodes: Math.max(0, w - 1), centres: 0 };
+}
+
+/** Levels survive losses by their side; counts are the same for all data centres. */
+type Side = "reads" | "writes" | "requests";
+
+/**
+ * A requirement that a row does not surely meet. `atMost` is the upper end of the interval, given
+ * if the lower one meets the requirement.
+ */
+export type Shortfall =
+  | {
+      readonly wish: "p99";
+      readonly of: "reads" | "writes";
+      readonly ns: number;
+      readonly atMost?: number;
+    }
+  | {
+      readonly wish: "staleness";
+      readonly fraction: number;
+      readonly atMost?: number;
+      /** Nodes or data centres that were cut off meanwhile. */
+      readonly without?: readonly string[];
+      /** Present if `fraction` is the prediction, which is worse than the measurement. */
+      readonly isPredicted?: true;
+    }
+  /** The losses are those that acknowledged writes do survive. */
+  | ({ readonly wish: "durable" } & Losses)
+  /** `of` is `requests` where reads and writes have the same level. */
+  | { readonly wish: "survive"; readonly of: Side; readonly nodes: number }
+  | { readonly wish: "surviveCentres"; readonly of: Side; readonly centres: number };
+
+export interface JudgedQuorum {
+  readonly row: QuorumRow;
+  readonly shortfalls: readonly Shortfall[];
+}
+
+export interface Advice {
+  /** In the order of the rows. */
+  readonly judged: readonly JudgedQuorum[];
+  /** Undefined when no row surely meets all requirements. */
+  readonly best: QuorumRow | undefined;
+  /** The other rows that meet all requirements with nearly the lowest latency. */
+  readonly nearTies: readonly QuorumRow[];
+  /**
+   * The row that misses the requirements by least, one that may meet them before all others;
+   * undefined when there is a best one.
+   */
+  readonly nearest: JudgedQuorum | undefined;
+}
+
+/** Whether the row may meet all requirements, and more operations can tell. */
+export function isUndecided({ shortfalls }: JudgedQuorum, { staleness }: QuorumWishes): boolean {
+  return shortfalls.every((each) => {
+    // No number of reads shows that none will ever be stale.
+    const canTell = each.wish === "p99" || (each.wish === "staleness" && staleness !== 0);
+    return canTell && each.atMost !== undefined;
+  });
+}
+
+/**
+ * Recommends the row with the lowest latency: the sum of the medians of a read and a write. Each
+ * row is one run, whose noise is unknown, so among near ties the smallest quorum (R + W) wins.
+ */
+export function advise(rows: readonly QuorumRow[], wishes: QuorumWishes): Advice {
+  const judged = rows.map((row) => ({ row, shortfalls: shortfallsOf(row, wishes) }));
+  const fitting = judged.filter(({ shortfalls }) => shortfalls.length === 0);
+  const lowestNs = Math.min(...fitting.map(({ row }) => sumLatencies(row, "p50")));
+  const [best, ...nearTies] = fitting
+    .map(({ row }) => row)
+    .filter((row) => sumLatencies(row, "p50") <= lowestNs * (1 + DEFAULT_MARGIN))
+    .sort((a, b) => a.r + a.w - (b.r + b.w) || byCost(a, b));
+  if (best !== undefined) return { judged, best, nearTies, nearest: undefined };
+  const missedBy = ({ shortfalls }: JudgedQuorum) => {
+    return shortfalls.reduce((sum, each) => sum + distance(each, wishes), 0);
+  };
+  const spare = ({ survives }: QuorumRow) => survives?.nodes ?? 0;
+  const [nearest] = judged.toSorted((a, b) => {
+    return (
+      Number(isUndecided(b, wishes)) - Number(isUndecided(a, wishes)) ||
+      missedBy(a) - missedBy(b) ||
+      spare(b.row) - spare(a.row) ||
+      a.row.readLatencyNs.p50 - b.row.readLatencyNs.p50
+    );
+  });
+  return { judged, best, nearTies, nearest };
+}
+
+/** Advises among the rows whose acknowledged writes survive the required losses. */
+export function adviseDurable(rows: readonly QuorumRow[], required: QuorumWishes): Advice {
+  return advise(
+    rows.filter((row) => isDurable(row, required)),
+    required,
+  );
+}
+
+/** Returns the latency of a read plus that of a write, in nanoseconds. */
+export function sumLatencies(row: QuorumRow, at: "p50" | "p99"): number {
+  return row.readLatencyNs[at] + row.writeLatencyNs[at];
+}
+
+function byCost(a: QuorumRow, b: QuorumRow): number {
+  return (
+    sumLatencies(a, "p50") - sumLatencies(b, "p50") ||
+    sumLatencies(a, "p99") - sumLatencies(b, "p99") ||
+    a.staleReadFraction - b.staleReadFraction
+  );
+}
+
+/** The limit for one side, infinite without one: the lower of its own and that of both. */
+export function limitNs(side: "reads" | "writes", wishes: QuorumWishes): number {
+  const own = side === "reads" ? wishes.readP99Ns : wishes.writeP99Ns;
+  return Math.min(own ?? Number.POSITIVE_INFINITY, wishes.p99Ns ?? Number.POSITIVE_INFINITY);
+}
+
+/**
+ * How far a wish is missed, so that different wishes can be added up: by the ratio to the wish,
+ * from 0 to 1, for each of reads and writes. Stale reads that were seen only during a loss, or not
+ * at all, count by their share.
+ */
+function distance(it: Shortfall, wishes: QuorumWishes): number {
+  const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = wishes;
+  const sides = "of" in it && it.of === "requests" ? 2 : 1;
+  switch (it.wish) {
+    case "durable":
+      return 1;
+    case "p99":
+      return 1 - limitNs(it.of, wishes) / (it.atMost ?? it.ns);
+    case "staleness": {
+      const isSeldom = it.atMost !== undefined || it.without !== undefined;
+      return isSeldom ? (it.atMost ?? it.fraction) - staleness : 1 - staleness / it.fraction;
+    }
+    case "survive":
+      return sides * (1 - (it.nodes + 1) / (surviveNodes + 1));
+    case "surviveCentres":
+      return sides * (1 - (it.centres + 1) / (surviveCentres + 1));
+  }
+}
+
+function shortfallsOf(row: QuorumRow, wishes: QuorumWishes): Shortfall[] {
+  return [
+    ...slowerThan("reads", row.readLatencyNs, limitNs("reads", wishes)),
+    ...slowerThan("writes", row.writeLatencyNs, limitNs("writes", wishes)),
+    ...lossesNotSurvived(row, wishes),
+    ...(wishes.durable === true && !isDurable(row, wishes)
+      ? [{ wish: "durable", ...getDurableLosses(row) } as const]
+      : []),
+    ...staleBeyond(row, wishes),
+  ];
+}
+
+function slowerThan(
+  of: "reads" | "writes",
+  { p99: ns, p99Interval: [low, atMost] = [ns, ns] }: QuorumRow["readLatencyNs"],
+  limit: number,
+): Shortfall[] {
+  if (atMost <= limit) return [];
+  return [{ wish: "p99", of, ns, ...(low <= limit && { atMost }) }];
+}
+
+function lossesNotSurvived(row: QuorumRow, wishes: QuorumWishes): Shortfall[] {
+  const { n, r, w, survives, readsSurvive = survives, writesSurvive = survives } = row;
+  const { surviveNodes = 0, surviveCentres = 0 } = wishes;
+  if (survives === undefined) {
+    // In a sloppy quorum, fallback nodes replace lost replicas.
+    if (row.sloppy) return [];
+    const left = [
+      { wish: "survive", of: "reads", nodes: n - r },
+      { wish: "survive", of: "writes", nodes: n - w },
+    ] as const;
+    return left.filter(({ nodes }) => nodes < surviveNodes);
+  }
+  const sides: [Side, typeof survives][] =
+    row.level === null
+      ? [
+          ["reads", readsSurvive!],
+          ["writes", writesSurvive!],
+        ]
+      : [["requests", survives]];
+  return sides.flatMap(([of, { nodes, centres }]): Shortfall[] => [
+    ...(nodes < surviveNodes ? [{ wish: "survive", of, nodes } as const] : []),
+    ...(centres < surviveCentres ? [{ wish: "surviveCentres", of, centres } as const] : []),
+  ]);
+}
+
+function staleBeyond(row: QuorumRow, { staleness }: QuorumWishes): Shortfall[] {
+  if (staleness === undefined) return [];
+  const isPromised = row.promisesFresh ?? (row.r + row.w > row.n && !row.sloppy);
+  const seen = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
+  const found = seen.flatMap((each): (Shortfall & { wish: "staleness" })[] => {
+    const fraction = each.staleReadFraction;
+    // The measured share may be lucky, so the upper end of the interval must meet the limit.
+    const [low, atMost] = each.staleReadInterval;
+    if ((isPromised && fraction === 0) || atMost <= staleness) return [];
+    const without = "of" in each ? { without: each.of } : {};
+    return [{ wish: "staleness", fraction, ...(low <= staleness && { atMost }), ...without }];
+  });
+  const predicted = row.predictedStaleFraction ?? 0;
+  if (predicted > Math.max(staleness, row.staleReadInterval[1])) {
+    // If the two roughly agree, a longer run can still decide.
+    const { staleReadFraction: fraction, farFromPrediction } = row;
+    found.push(
+      farFromPrediction
+        ? { wish: "staleness", fraction: predicted, isPredicted: true }
+        : { wish: "staleness", fraction, atMost: predicted },
+    );
+  }
+  return found.toSorted((a, b) => b.fraction - a.fraction).slice(0, 1);
+}

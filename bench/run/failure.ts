@@ -1,0 +1,168 @@
+// Converts an error to one line on standard error and an exit code.
+
+import { CommanderError } from "commander";
+import { HistoryError } from "../../cluster/checking/history.ts";
+import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
+import { RingError } from "../../cluster/ring/ring.ts";
+import type { StrayCallError } from "../../cluster/simulation/world/guard.ts";
+import { VersioningError } from "../../cluster/versioning/errors.ts";
+import { EngineError, type EngineErrorCode } from "../../engines/errors.ts";
+import { HistogramError } from "../../reports/hdr/errors.ts";
+import type { ReportErrorCode } from "../../reports/model/document.ts";
+import { WorkloadError, type WorkloadErrorCode } from "../../workloads/errors.ts";
+import type { InvalidRowError } from "../measure/result.ts";
+import { GateError, type GateErrorCode } from "../methods/gate/gate-error.ts";
+import type { LatencyFileError } from "../staleness/latency-file.ts";
+import type { StoreErrorCode } from "../system/store-error.ts";
+import { Exit, UsageError } from "../system/usage.ts";
+
+const ENGINE_USAGE: ReadonlySet<EngineErrorCode> = new Set([
+  "ENGINE_UNKNOWN",
+  "ENGINE_OPTION",
+  "ENGINE_UNSUPPORTED",
+]);
+
+const CLUSTER_USAGE: ReadonlySet<ClusterErrorCode> = new Set([
+  "CLUSTER_SETTINGS",
+  "CLUSTER_KEYSPACE",
+  "CLUSTER_CONTEXT",
+]);
+
+/** These two errors occur while a workload runs; the others are caused by user input. */
+const WORKLOAD_FAILURES: ReadonlySet<WorkloadErrorCode> = new Set([
+  "WORKLOAD_WINDOW_FULL",
+  "WORKLOAD_RECORD",
+]);
+
+const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
+  GATE_INCOMPARABLE: Exit.cannotTell,
+  GATE_METRIC: Exit.usage,
+  GATE_HISTORY_FOREIGN: Exit.usage,
+  GATE_HISTORY_FAILED: Exit.failed,
+  GATE_VERSION: Exit.usage,
+  GATE_RUN: Exit.failed,
+};
+
+type OtherError = InvalidRowError | LatencyFileError | StrayCallError;
+
+/**
+ * Errors of modules that take long to load and that most verbs do not need. They are known by their
+ * codes, since this file is part of every start.
+ */
+const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError["code"], Exit>> = {
+  MEASUREMENT_INVALID: Exit.failed,
+  REPORT_JSON: Exit.failed,
+  REPORT_VERSION: Exit.failed,
+  REPORT_SCHEMA: Exit.failed,
+  REPORT_HISTOGRAM: Exit.failed,
+  REPORT_UNSOUND: Exit.bad,
+  REPORT_PACKAGE: Exit.failed,
+  PBS_LATENCY_FILE: Exit.usage,
+  SIMULATION_STRAY_CALL: Exit.failed,
+  STORE_ADDRESS: Exit.usage,
+  STORE_LEVEL: Exit.usage,
+  STORE_UNSUPPORTED: Exit.usage,
+  STORE_PACKAGE: Exit.failed,
+  STORE_PROGRAM: Exit.failed,
+  STORE_COMMAND: Exit.failed,
+  STORE_UNREACHABLE: Exit.failed,
+  STORE_PASSWORD: Exit.failed,
+  STORE_CERTIFICATE: Exit.failed,
+  STORE_FOREIGN: Exit.failed,
+  STORE_EMPTY: Exit.failed,
+  STORE_READ_ONLY: Exit.failed,
+  STORE_FULL: Exit.failed,
+  STORE_LOST: Exit.failed,
+  STORE_TIMEOUT: Exit.failed,
+  STORE_REPLICAS: Exit.failed,
+  STORE_OUTRUN: Exit.failed,
+  STORE_REFUSED: Exit.failed,
+};
+
+export interface VerbFailure {
+  readonly exit: Exit;
+  /** One line without the program's name. */
+  readonly line: string;
+}
+
+/** A failure reported by another thread. */
+export class ToldFailure extends Error {
+  readonly failure: VerbFailure;
+
+  constructor(failure: VerbFailure) {
+    super(failure.line);
+    this.name = "ToldFailure";
+    this.failure = failure;
+  }
+}
+
+export function failureOf(error: unknown): VerbFailure {
+  if (error instanceof ToldFailure) return error.failure;
+  if (error instanceof UsageError) return { exit: Exit.usage, line: error.message };
+  if (error instanceof CommanderError) {
+    return { exit: Exit.usage, line: oneLine(error.message.replace(/^error: /, "")) };
+  }
+  if (error instanceof WorkloadError) {
+    const exit = WORKLOAD_FAILURES.has(error.code) ? Exit.failed : Exit.usage;
+    return { exit, line: oneLine(error.message) };
+  }
+  if (error instanceof GateError) {
+    return { exit: GATE_EXITS[error.code], line: codedLine(error) };
+  }
+  if (error instanceof EngineError) {
+    const exit = ENGINE_USAGE.has(error.code) ? Exit.usage : Exit.failed;
+    return { exit, line: engineLine(error) };
+  }
+  if (error instanceof HistogramError) return { exit: Exit.failed, line: codedLine(error) };
+  if (error instanceof ClusterError) {
+    const exit = CLUSTER_USAGE.has(error.code) ? Exit.usage : Exit.failed;
+    return { exit, line: codedLine(error) };
+  }
+  if (error instanceof HistoryError || error instanceof RingError) {
+    return { exit: Exit.usage, line: codedLine(error) };
+  }
+  if (error instanceof VersioningError) {
+    const exit = error.code === "VERSION_CONTEXT" ? Exit.usage : Exit.failed;
+    return { exit, line: codedLine(error) };
+  }
+  if (isOther(error)) return { exit: OTHER_EXITS[error.code], line: codedLine(error) };
+  const message = error instanceof Error ? error.message : String(error);
+  return { exit: Exit.failed, line: oneLine(`failed: ${message}`) };
+}
+
+type CodedError = Error & { readonly code: string };
+
+function isOther(error: unknown): error is Error & { readonly code: keyof typeof OTHER_EXITS } {
+  return error instanceof Error && Object.hasOwn(OTHER_EXITS, (error as CodedError).code);
+}
+
+function codedLine(error: CodedError): string {
+  return oneLine(`${error.code}: ${error.message}`);
+}
+
+/** Code, file and offset, each once, and the message. */
+function engineLine(error: EngineError): string {
+  const file = error.file === undefined || error.message.includes(error.file) ? "" : error.file;
+  const offset = error.offset === undefined ? "" : `offset ${error.offset}`;
+  const place = error.code === "ENGINE_UNAVAILABLE" ? codePlace(error.cause) : "";
+  const known = error.message.includes(offset) ? [file] : [file, offset];
+  const where = [...known, place].filter(Boolean).join(", ");
+  return oneLine(`${error.code}: ${error.message}${where === "" ? "" : ` (${where})`}`);
+}
+
+/**
+ * The position at which code failed: for a syntax error the file and line that Node prints before
+ * the stack, otherwise the first line of the stack outside Node. Empty when unknown.
+ */
+function codePlace(error: unknown): string {
+  if (!(error instanceof Error) || error.stack === undefined) return "";
+  const lines = error.stack.split("\n");
+  const unreadable = /^(?:file:\/\/)?(\/.*:\d+)$/.exec(lines[0]!);
+  if (unreadable !== null) return `at ${unreadable[1]}`;
+  const frame = lines.find((line) => /^\s+at .*:\d+:\d+\)?$/.test(line) && !line.includes("node:"));
+  return frame?.trim().replace("file://", "") ?? "";
+}
+
+function oneLine(text: string): string {
+  return text.replace(/\s*[\r\n]+\s*/g, "; ").trim();
+}

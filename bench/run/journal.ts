@@ -1,0 +1,268 @@
+// Stores the rows of an experiment in a file, so that an interrupted experiment can be resumed.
+//
+//   {"experiment":1,...,"runs":[...]}     the planned runs in order
+//   {"index":4,"row":{...}}               a completed run with its row; one line each
+//
+// The line of a run also has `at`, the time when it ended, and the first run of each session has
+// that `session`. Lines of earlier releases have neither.
+//
+// When the experiment has changed, a new plan follows, and the indexes behind it are of that one.
+// Runs that both plans have are not repeated. Others stay in the file, in case the change is taken
+// back.
+//
+//  I1. A line is synced to the device before the next run begins.
+//  I2. An incomplete last line was interrupted: it is ignored and overwritten.
+//  I3. Only one process at a time has the journal open.
+
+import path from "node:path";
+import { ioError } from "../../engines/errors.ts";
+import type { File, FileSystem, FolderLock } from "../../engines/storage/filesystem.ts";
+import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
+import type { Environment, Row } from "../../reports/model/result.ts";
+import type { ExperimentPlan, ExperimentRun } from "../plan/plan.ts";
+import { type CodeFile, codeHashes } from "../plan/user-code.ts";
+import { ringbenchVersion } from "../system/package-info.ts";
+import { jsonWithoutPasswords } from "../system/without-passwords.ts";
+
+const JOURNAL_NAME = "runs.jsonl";
+const NEWLINE = 10;
+
+/** One invocation of `run`. */
+export interface Session {
+  /** ISO 8601, UTC. */
+  readonly startedAt: string;
+  readonly environment: Environment;
+  /** The address of the result that it repeats. */
+  readonly repeats?: string | undefined;
+}
+
+interface Origin {
+  readonly session: Session;
+  /** When the run ended: ISO 8601, UTC. */
+  readonly at: string;
+}
+
+export class Journal {
+  readonly #file: File;
+  readonly #lock: FolderLock;
+  readonly #rows = new Map<number, Row>();
+  readonly #origins = new Map<Row, Origin | undefined>();
+  #sizeBytes = 0;
+  /** A changed plan is written with its first row, so that a refused resume changes nothing. */
+  #unwrittenPlan: string | undefined;
+  #writtenSession: Session | undefined;
+  #current: { readonly session: Session; readonly nowMs: () => number } | undefined;
+
+  private constructor(file: File, lock: FolderLock) {
+    this.#file = file;
+    this.#lock = lock;
+  }
+
+  /** Whether the folder has a journal of any experiment. */
+  static isIn(fileSystem: FileSystem, dir: string): boolean {
+    return fileSystem.existsSync(path.join(dir, JOURNAL_NAME));
+  }
+
+  /**
+   * Opens or creates the journal of an existing folder. Undefined when the journal belongs to
+   * another version of this program, or to an experiment without any common run. Throws ENGINE_IO
+   * and ENGINE_LOCKED.
+   */
+  static open(
+    fileSystem: FileSystem,
+    dir: string,
+    { runs }: ExperimentPlan,
+    code: readonly CodeFile[] = [],
+  ): Journal | undefined {
+    const name = path.join(dir, JOURNAL_NAME);
+    const lock = fileSystem.lockSync(dir);
+    let journal: Journal | undefined;
+    try {
+      const isNew = !fileSystem.existsSync(name);
+      const text = isNew ? new Uint8Array() : fileSystem.readFileSync(name);
+      const origin = { ringbench: ringbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
+      const files = code.length > 0 && { code };
+      const plan = jsonWithoutPasswords({ experiment: 1, ...origin, ...files, runs });
+      const lines = linesOf(text);
+      if (lines[0] !== undefined && !isFrom(lines[0], origin)) return undefined;
+      if (lines.length > 0 && !hasCommonRun(lines, runs)) return undefined;
+      journal = new Journal(fileSystem.openSync(name, "write"), lock);
+      const latest = journal.#read(lines, { runs, code });
+      if (latest === undefined) journal.#write(plan);
+      else if (latest !== plan) journal.#unwrittenPlan = plan;
+      if (isNew) fileSystem.syncDirSync(dir);
+      return journal;
+    } catch (error) {
+      journal = undefined;
+      throw ioError(error, `cannot keep the runs in ${name}`, name);
+    } finally {
+      if (journal === undefined) lock.release();
+    }
+  }
+
+  /** The row of a completed run, by the run's index. */
+  rowOf(index: number): Row | undefined {
+    return this.#rows.get(index);
+  }
+
+  /** When and where a row of `rowOf` was measured; undefined for one of an earlier release. */
+  originOf(row: Row): Origin | undefined {
+    return this.#origins.get(row);
+  }
+
+  /** Whether the row was read from a line that does not record its origin. */
+  isOfEarlierRelease(row: Row): boolean {
+    return this.#origins.has(row) && this.#origins.get(row) === undefined;
+  }
+
+  /**
+   * Attributes the rows that are added from now on to this session. Failed runs of other sessions
+   * are dropped: they are tried again, and their environment may be another one.
+   *
+   * @param nowMs returns milliseconds since the epoch
+   */
+  beginSession(session: Session, nowMs: () => number): void {
+    this.#current = { session, nowMs };
+    for (const [index, row] of this.#rows) if (!isComplete(row)) this.#rows.delete(index);
+  }
+
+  /** Throws ENGINE_IO or ENGINE_NO_SPACE when the row cannot be written. */
+  add(index: number, row: Row): void {
+    const { session, nowMs } = this.#current ?? {};
+    const at = nowMs && new Date(nowMs()).toISOString();
+    try {
+      if (this.#unwrittenPlan !== undefined) this.#write(this.#unwrittenPlan);
+      this.#unwrittenPlan = undefined;
+      const isFirst = session !== this.#writtenSession;
+      this.#write(jsonWithoutPasswords({ index, at, ...(isFirst && { session }), row }));
+      this.#writtenSession = session;
+    } catch (error) {
+      throw ioError(error, `cannot keep a run in ${this.#file.path}`, this.#file.path);
+    }
+    this.#rows.set(index, row);
+    if (session && at) this.#origins.set(row, { session, at });
+  }
+
+  close(): void {
+    this.#file.closeSync();
+    this.#lock.release();
+  }
+
+  /** Takes the rows of these runs. Returns the text of the latest plan; undefined without any. */
+  #read(lines: readonly Line[], { runs, code }: Planned): string | undefined {
+    const rows = new Map<string, RowLine>();
+    let session: Session | undefined;
+    let plan: string | undefined;
+    let keys: ReadonlyMap<number, string> = new Map();
+    for (const { text, endBytes } of lines) {
+      const line = JSON.parse(text) as PlanLine | RowLine;
+      if ("runs" in line) {
+        plan = text;
+        keys = keysOf(line.runs, line.code);
+      } else {
+        session = line.session ?? session;
+        rows.set(keys.get(line.index)!, { ...line, session });
+      }
+      this.#sizeBytes = endBytes;
+    }
+    this.#file.truncateSync(this.#sizeBytes);
+    const current = keysOf(runs, code);
+    for (const { index, factors } of runs) {
+      const line = rows.get(current.get(index)!);
+      if (line === undefined) continue;
+      const { factors: _, ...figures } = line.row;
+      const isVaried = Object.keys(factors).length > 0;
+      const row = isVaried ? { ...figures, factors } : figures;
+      this.#rows.set(index, row);
+      this.#origins.set(
+        row,
+        line.session && line.at ? { session: line.session, at: line.at } : undefined,
+      );
+    }
+    return plan;
+  }
+
+  #write(text: string): void {
+    const bytes = new TextEncoder().encode(`${text}\n`);
+    this.#file.truncateSync(this.#sizeBytes);
+    this.#file.writeSync(bytes, 0, bytes.length, this.#sizeBytes);
+    this.#file.syncSync();
+    this.#sizeBytes += bytes.length;
+  }
+}
+
+/** Whether a run need not be tried again. */
+export function isComplete({ failure, partial }: Row): boolean {
+  return failure === undefined && !partial;
+}
+
+interface RowLine {
+  readonly index: number;
+  readonly at?: string;
+  readonly session?: Session | undefined;
+  readonly row: Row;
+}
+
+interface Planned {
+  readonly runs: readonly ExperimentRun[];
+  /** Files of the user that the runs load. Default: none. */
+  readonly code?: readonly CodeFile[];
+}
+
+interface PlanLine extends Planned {
+  readonly ringbench: string;
+  readonly schemaVersion: number;
+}
+
+function isFrom(
+  { text }: Line,
+  { ringbench, schemaVersion }: Pick<PlanLine, "ringbench" | "schemaVersion">,
+): boolean {
+  const plan = JSON.parse(text) as PlanLine;
+  return plan.ringbench === ringbench && plan.schemaVersion === schemaVersion;
+}
+
+function hasCommonRun(lines: readonly Line[], runs: readonly ExperimentRun[]): boolean {
+  const plans = lines.map(({ text }) => JSON.parse(text) as Partial<PlanLine>);
+  const known = new Set(plans.flatMap((plan) => [...keysOf(plan.runs ?? []).values()]));
+  return [...keysOf(runs).values()].some((key) => known.has(key));
+}
+
+/**
+ * What makes two runs the same: all settings and the text of the user's code, but not the place in
+ * the plan, the seed that follows from it, and which settings the plan varies. The seed of the
+ * first run stands for that of the experiment.
+ */
+function keysOf(
+  runs: readonly ExperimentRun[],
+  code: readonly CodeFile[] = [],
+): Map<number, string> {
+  // The runs are shuffled.
+  const inOrder = runs.toSorted((a, b) => a.index - b.index);
+  const base = inOrder[0]?.seed;
+  const seen = new Map<string, number>();
+  const keys = inOrder.map(({ index, seed: _, factors: __, ...settings }) => {
+    const text = jsonWithoutPasswords([base, settings, codeHashes(settings, code)]);
+    // Two parts of a file may have the same run.
+    const number = (seen.get(text) ?? 0) + 1;
+    seen.set(text, number);
+    return [index, `${number} ${text}`] as const;
+  });
+  return new Map(keys);
+}
+
+interface Line {
+  readonly text: string;
+  readonly endBytes: number;
+}
+
+/** Splits into lines, without an incomplete last one. */
+function linesOf(bytes: Uint8Array): Line[] {
+  const lines: Line[] = [];
+  let start = 0;
+  for (let end = bytes.indexOf(NEWLINE); end >= 0; end = bytes.indexOf(NEWLINE, start)) {
+    lines.push({ text: new TextDecoder().decode(bytes.subarray(start, end)), endBytes: end + 1 });
+    start = end + 1;
+  }
+  return lines;
+}

@@ -1,0 +1,33 @@
+// Executes a start on an engine in a process of its own, a run or a slice of it for each request.
+
+import type { Row } from "../../../reports/model/result.ts";
+import { executeStart } from "../execute-run.ts";
+import { serveRequests, taskOf, tell } from "./serve.ts";
+import { Slicer } from "./slicer.ts";
+import { type ServedStart, type StartRequests, tellingObserver } from "./trial-messages.ts";
+
+const { start, dataParent } = taskOf<ServedStart>();
+const interrupt = new AbortController();
+const { signal } = interrupt;
+const slicer = new Slicer(start.kept?.dir ?? dataParent, signal, start.isSample);
+const { time, settle } = slicer;
+const heard = tellingObserver(tell);
+const observer = {
+  ...{ ...heard, signal, progress: slicer.hearing(heard.progress) },
+  // Nobody here knows what a server has left to do.
+  ...(start.runs[0]!.store === undefined && { settle }),
+};
+const rows = executeStart(start, observer, { clock: time, timer: time, dataParent });
+let next: Promise<{ readonly row?: Row }> | undefined;
+
+serveRequests<StartRequests>(
+  {
+    next: async ({ isAlone }) => {
+      next ??= rows.next().then(({ value }) => (value === undefined ? {} : { row: value }));
+      const sliced = await slicer.run(next, isAlone);
+      if (sliced !== undefined) next = undefined;
+      return sliced ?? {};
+    },
+  },
+  () => interrupt.abort(),
+);

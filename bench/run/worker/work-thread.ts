@@ -1,0 +1,131 @@
+// Runs long work of a verb on another thread, so that the verb can react to the user.
+//
+// The verb creates a `WorkThread` from a file that calls `serveTasks`. The thread processes one
+// task at a time, and answers with any number of notes, followed by a result or a failure.
+//
+//  I1. The verb's thread is never blocked by the work, and handles signals at once.
+//  I2. However the thread ends, the current task and all later ones are answered.
+//  I3. A thread in `idle` is running, has no task, and does not keep the process alive.
+
+import assert from "node:assert";
+import { parentPort, Worker } from "node:worker_threads";
+import { Exit } from "../../system/usage.ts";
+import { failureOf, ToldFailure, type VerbFailure } from "../failure.ts";
+
+type Order<Task> = { readonly kind: "task"; readonly task: Task } | { readonly kind: "interrupt" };
+
+type Answer<Note, Result> =
+  | { readonly kind: "note"; readonly note: Note }
+  | { readonly kind: "done"; readonly result: Result }
+  | { readonly kind: "failed"; readonly failure: VerbFailure };
+
+/**
+ * Threads whose task is done. They wait for the next verb or run of this process:
+ * loading the code again takes longer than many tasks, and a warm thread computes faster.
+ */
+const idle = new Set<WorkThread<unknown, unknown, unknown>>();
+
+export class WorkThread<Task, Note, Result> {
+  readonly #worker: Worker;
+  readonly #file: string;
+  #onAnswer: (answer: Answer<Note, Result>) => void = () => {};
+  #end: VerbFailure | undefined;
+
+  /**
+   * Returns an idle thread of the file, or starts one.
+   *
+   * @param outOfMemory advice for the user when the work does not fit in memory; one for each file.
+   */
+  static take<Task, Note, Result>(file: URL, outOfMemory?: string): WorkThread<Task, Note, Result> {
+    for (const thread of idle) {
+      if (thread.#file !== file.href) continue;
+      idle.delete(thread);
+      thread.#worker.ref();
+      return thread as WorkThread<Task, Note, Result>;
+    }
+    return new WorkThread(file, outOfMemory);
+  }
+
+  private constructor(file: URL, outOfMemory: string | undefined) {
+    this.#file = file.href;
+    this.#worker = new Worker(file);
+    this.#worker.on("message", (answer: Answer<Note, Result>) => this.#onAnswer(answer));
+    this.#worker.on("error", (error: NodeJS.ErrnoException) => {
+      const isTooBig = error.code === "ERR_WORKER_OUT_OF_MEMORY";
+      this.#fail((isTooBig ? outOfMemory : undefined) ?? error.message);
+    });
+    this.#worker.on("exit", () => this.#fail("the thread of the work ended"));
+  }
+
+  /**
+   * Rejects with ToldFailure. The previous task must have been answered.
+   *
+   * @param signal asks the work to end early with a partial result.
+   */
+  run(task: Task, signal?: AbortSignal, onNote?: (note: Note) => void): Promise<Result> {
+    const interrupt = (): void => this.#order({ kind: "interrupt" });
+    const answered = new Promise<Result>((resolve, reject) => {
+      this.#onAnswer = (answer) => {
+        if (answer.kind === "note") onNote?.(answer.note);
+        else if (answer.kind === "done") resolve(answer.result);
+        else reject(new ToldFailure(answer.failure));
+      };
+      if (this.#end !== undefined) this.#onAnswer({ kind: "failed", failure: this.#end });
+      this.#order({ kind: "task", task });
+      signal?.addEventListener("abort", interrupt);
+      if (signal?.aborted) interrupt();
+    });
+    return answered.finally(() => signal?.removeEventListener("abort", interrupt));
+  }
+
+  /** Gives the thread back for later tasks. The last one must have been answered. */
+  release(): void {
+    if (this.#end !== undefined) return;
+    this.#worker.unref();
+    idle.add(this as WorkThread<unknown, unknown, unknown>);
+  }
+
+  /** Terminates the thread; an unfinished task is answered with a failure. */
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
+
+  #order(order: Order<Task>): void {
+    this.#worker.postMessage(order);
+  }
+
+  #fail(message: string): void {
+    idle.delete(this as WorkThread<unknown, unknown, unknown>);
+    this.#end ??= { exit: Exit.failed, line: `failed: ${message}` };
+    this.#onAnswer({ kind: "failed", failure: this.#end });
+  }
+}
+
+/** The connection from a task to the verb that requested it. */
+interface Asker<Note> {
+  readonly signal: AbortSignal;
+  tell(note: Note): void;
+}
+
+/** Called once by the file of a thread; `work` processes each task. */
+export function serveTasks<Task, Note, Result>(
+  work: (task: Task, asker: Asker<Note>) => Result | Promise<Result>,
+): void {
+  const port = parentPort;
+  assert(port !== null, "this file is the entry of a worker thread");
+  const answer = (it: Answer<Note, Result>): void => port.postMessage(it);
+  const tell = (note: Note): void => answer({ kind: "note", note });
+  let stop = new AbortController();
+  const execute = async (task: Task): Promise<void> => {
+    stop = new AbortController();
+    try {
+      answer({ kind: "done", result: await work(task, { signal: stop.signal, tell }) });
+    } catch (error) {
+      answer({ kind: "failed", failure: failureOf(error) });
+    }
+  };
+  port.on("message", (order: Order<Task>) => {
+    if (order.kind === "interrupt") stop.abort();
+    else void execute(order.task);
+  });
+}

@@ -1,0 +1,129 @@
+// Reads an experiment from a file or a preset, and determines the abilities of its engines.
+
+import fs from "node:fs";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import type { Capabilities } from "../../engines/engine.ts";
+import { EngineError } from "../../engines/errors.ts";
+import { engineNames, loadEngine } from "../../engines/registry.ts";
+import { knownNames, quoted } from "../../workloads/nearest.ts";
+import { openOnce } from "../measure/store.ts";
+import type { SkippedEngine } from "../methods/engines/compare-engines.ts";
+import { readInput } from "../system/input-file.ts";
+import { UsageError } from "../system/usage.ts";
+import { ExperimentError } from "./experiment-error.ts";
+import { type Experiment, parseExperiment } from "./experiment-file.ts";
+
+const PRESETS = fileURLToPath(new URL("../presets/", import.meta.url));
+const EXTENSION = ".yaml";
+
+export function presetNames(folder = ""): string[] {
+  const files = fs.readdirSync(path.join(PRESETS, folder)).filter((name) => {
+    return name.endsWith(EXTENSION);
+  });
+  return files.map((name) => name.slice(0, -EXTENSION.length)).sort();
+}
+
+/** Experiments that repeat the results of papers. */
+export const PUBLISHED = "published";
+
+export function presetFile(name: string): string {
+  const folder = presetNames(PUBLISHED).includes(name) ? PUBLISHED : "";
+  return path.join(PRESETS, folder, `${name}${EXTENSION}`);
+}
+
+/** All presets with their titles, for `--list`. */
+export function presetList(): string {
+  const names = ["", PUBLISHED].flatMap((folder) => presetNames(folder));
+  const rows = names.map((name) => {
+    const [, title = ""] = /^title: (.*)$/m.exec(readInput(presetFile(name))) ?? [];
+    return [title, name];
+  });
+  const width = Math.max(...names.map((name) => name.length));
+  return rows.map(([title, name]) => `${name!.padEnd(width)}  ${title}\n`).join("");
+}
+
+/** A name without a path is a preset, unless a file has this name. */
+function experimentText(given: string): string {
+  if (fs.statSync(given, { throwIfNoEntry: false })?.isFile()) return readInput(given);
+  const presets = [...presetNames(), ...presetNames(PUBLISHED)];
+  if (presets.includes(given)) return readInput(presetFile(given));
+  if (/[./\\]/.test(given)) return readInput(given);
+  const known = knownNames(given, presets, "ringbench run --list");
+  throw new UsageError(`no file and no preset ${quoted(given)}; ${known}`);
+}
+
+/** Rejects with UsageError that names the file: `quorum.yaml:3:7: unknown setting ...`. */
+export async function inFile<T>(file: string, read: () => T | Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof ExperimentError) throw new UsageError(`${file}:${error.message}`);
+    throw error;
+  }
+}
+
+interface ExperimentInput {
+  /** Replaces the number of repeats in the file. */
+  readonly repeat?: number | undefined;
+  /** The address of a store that takes the place of what the file names. */
+  readonly store?: string | undefined;
+  /** Instead of what the file has. */
+  readonly text?: string | undefined;
+}
+
+export async function readExperiment(
+  file: string,
+  { repeat, store, text = experimentText(file) }: ExperimentInput,
+): Promise<Experiment> {
+  const experiment = await inFile(file, () => parseExperiment(text, store));
+  if (repeat === undefined) return experiment;
+  const parts = experiment.parts.map((part) => {
+    const { settings, written } = part;
+    return { ...part, settings: { ...settings, repeat }, written: { ...written, repeat } };
+  });
+  return { ...experiment, parts };
+}
+
+interface LoadedEngines {
+  readonly abilities: Map<string, Capabilities>;
+  /** The name that each engine has in rows, which for a user's module is not its path. */
+  readonly names: ReadonlyMap<string, string>;
+  readonly absent: SkippedEngine[];
+}
+
+/**
+ * Returns the abilities of each engine in the experiment, and the engines that are not installed.
+ * Throws UsageError with the position in the file for an engine that does not exist.
+ */
+export async function engineAbilities(
+  file: string,
+  { parts }: Experiment,
+  dataParent: string,
+): Promise<LoadedEngines> {
+  const names = new Map<string, string>();
+  const abilities = new Map<string, Capabilities>();
+  const absent: SkippedEngine[] = [];
+  const places = new Map(
+    parts.flatMap(({ settings, place }) =>
+      settings.engine.map(({ name }, i) => [name, () => place.positionOf(["engine", i])] as const),
+    ),
+  );
+  for (const [name, positionOf] of places) {
+    try {
+      await openOnce(name, dataParent, {});
+      const module = await loadEngine(name);
+      abilities.set(name, module.supports);
+      names.set(name, module.name);
+    } catch (error) {
+      if (!(error instanceof EngineError)) throw error;
+      if (error.code === "ENGINE_UNAVAILABLE" && engineNames().includes(name)) {
+        absent.push({ engine: name, reason: error.message, isAbsent: true });
+        continue;
+      }
+      const wrong = new ExperimentError([{ position: positionOf(), message: error.message }]);
+      throw new UsageError(`${file}:${wrong.message}`);
+    }
+  }
+  return { abilities, names, absent };
+}

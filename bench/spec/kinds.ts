@@ -1,0 +1,143 @@
+// The kinds of values that settings have. Each reads what people write, in a file or behind a flag,
+// and has one text for what is wrong with it.
+
+import { z } from "zod";
+import { quoted, unknownName } from "../../workloads/nearest.ts";
+import {
+  BYTE_UNITS,
+  COUNT_UNITS,
+  explainSigns,
+  parseAmount,
+  parseQuantity,
+  TIME_UNITS,
+  type Units,
+} from "../system/quantity.ts";
+
+/** A name that the user gives: of a node, a data centre, a part. */
+export const name = z
+  .string()
+  .regex(/^[\w.-]{1,64}$/, 'letters, digits and "._-", 1 to 64 of them');
+
+/** A group of settings without any others. */
+export function settings<Shape extends z.ZodRawShape>(shape: Shape) {
+  const names = Object.keys(shape);
+  return z.strictObject(shape, {
+    error: (issue) => {
+      if (issue.code !== "unrecognized_keys") return undefined;
+      const keys = issue.keys as readonly string[];
+      return keys.map((key) => unknownName("setting", key, names)).join("; ");
+    },
+  });
+}
+
+/** Accepts a name alone as settings with only this name. */
+export function orName<Schema extends z.ZodType>(schema: Schema, key: string, what: string) {
+  const named = z.string().transform((text): unknown => ({ [key]: text }));
+  return z.union([named.pipe(schema), schema], what);
+}
+
+/** One value, or a list for runs with each value. The result is always a list. */
+export function oneOrMore<Schema extends z.ZodType>(schema: Schema) {
+  return z.union([schema, z.array(schema).min(1, "an empty list: name one at least")]).transform(
+    // TypeScript cannot distinguish the two, but no setting is itself a list.
+    (given) => (Array.isArray(given) ? given : [given]) as z.output<Schema>[],
+  );
+}
+
+/** One value of each list. */
+export type OneOfEach<T extends Readonly<Record<string, unknown>>> = {
+  readonly [Name in keyof T]: T[Name] extends readonly (infer Value)[] | undefined ? Value : never;
+};
+
+/** One of the given names. */
+export function choice<const Names extends readonly string[]>(what: string, names: Names) {
+  const error = ({ input }: { readonly input?: unknown }) =>
+    typeof input === "string"
+      ? unknownName(what, input, names)
+      : `${what}: give one of ${names.join(", ")}`;
+  return z.enum(names, { error });
+}
+
+interface Range {
+  /** Minimum, inclusive; `max` is inclusive too. */
+  readonly min: number;
+  readonly max?: number;
+}
+
+/** An integer: 1000000, 1e6 or 1M. */
+export function count(range: Range) {
+  const text = "a whole number, as 5000 or 1M";
+  return quantity({ units: COUNT_UNITS, text, example: "1M", whole: true, ...range });
+}
+
+/** Bytes: 1000 or 1KiB. */
+export function size(range: Range) {
+  const text = "a size, as 1000 or 1KiB";
+  return quantity({ units: BYTE_UNITS, text, example: "1KiB", whole: true, ...range });
+}
+
+/** Operations per second, above 0. */
+export function rate() {
+  const text = "operations a second, as 5000 or 5k";
+  return quantity({ units: COUNT_UNITS, text, example: "5k", whole: false, min: 0.001 });
+}
+
+export function factor() {
+  const text = "a factor above 1, as 10";
+  const given = quantity({ units: COUNT_UNITS, text, example: "10", whole: false, min: 0 });
+  return given.refine((value) => value > 1, "a factor above 1");
+}
+
+/** Compressed size / original size, 0 to 1: 0.25 or 25%. */
+export function compressionRatio() {
+  const text = "compressed size / original size, from 0 to 1: write 0.25 or 25% for 4:1";
+  return z
+    .union([z.number(), z.string()], `expected ${text}`)
+    .meta({ examples: [0.25] })
+    .transform((input, context) => {
+      const [, digits = "", percent] = /^(.*?)\s*(%)?$/s.exec(String(input).trim())!;
+      const ratio = parseQuantity(digits, { "": 1 }) / (percent === undefined ? 1 : 100);
+      if (ratio >= 0 && ratio <= 1) return ratio;
+      const message = `${quoted(String(input))} is not ${text}`;
+      context.issues.push({ code: "custom", message, input });
+      return z.NEVER;
+    });
+}
+
+/** Milliseconds, written with a unit: 200ms, 5s, 2min, 1h. */
+export function duration(range: Range) {
+  const text = "a time with its unit, as 200ms, 5s, 2min or 1h";
+  return quantity({ units: TIME_UNITS, text, example: "5s", whole: false, ...range });
+}
+
+interface Quantity extends Range {
+  readonly units: Units;
+  /** Description of valid values with examples. */
+  readonly text: string;
+  readonly example: string;
+  readonly whole: boolean;
+}
+
+function quantity({ units, text, example, whole, min, max = Number.MAX_SAFE_INTEGER }: Quantity) {
+  const unitless = "" in units;
+  const expected = `expected ${text}`;
+  const given: z.ZodType<number | string, number | string> = unitless
+    ? z.union([z.number(), z.string()], expected)
+    : z.string(expected);
+  return given.meta({ examples: [example] }).transform((input, context) => {
+    const parse = unitless ? parseAmount : parseQuantity;
+    const value = typeof input === "number" ? input : parse(input, units);
+    const refuse = (message: string) => {
+      context.issues.push({ code: "custom", message, input });
+      return z.NEVER;
+    };
+    const shown = typeof input === "number" ? String(input) : quoted(input);
+    if (Number.isNaN(value) || (whole && !Number.isInteger(value))) {
+      return refuse(explainSigns(String(input), units, whole) ?? `${shown} is not ${text}`);
+    }
+    if (value >= min && value <= max) return value;
+    const unit = unitless ? "" : " ms";
+    const to = max === Number.MAX_SAFE_INTEGER && value < min ? "" : ` and at most ${max}${unit}`;
+    return refuse(`${shown} must be at least ${min}${unit}${to}`);
+  });
+}

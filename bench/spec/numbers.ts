@@ -1,0 +1,132 @@
+// Parses numbers as people type them: 1000000, 1_000_000, 1e6, 1M; bytes as 33554432, 32MiB, 32 MB;
+// times as 30, 30s, 2min; lists of indices as 0,3-7,12, or "none"; nodes by data centre as
+// eu:3,us:2.
+
+import { quoted } from "../../workloads/nearest.ts";
+import {
+  BYTE_UNITS,
+  COUNT_UNITS,
+  explainSigns,
+  hasOwnComma,
+  parseAmount,
+  parseQuantity,
+  TIME_UNITS,
+  type Units,
+} from "../system/quantity.ts";
+import { parseList, UsageError } from "../system/usage.ts";
+
+interface Range {
+  /** Minimum, inclusive. */
+  readonly min: number;
+  /** Maximum, inclusive; the default is 2^53 - 1. */
+  readonly max?: number;
+}
+
+/** Splits a list of values: 400,1KiB. A number with a comma of its own, as 1,000, stays whole. */
+export function parseValues(flag: string, text: string): string[] {
+  return hasOwnComma(text) ? [text] : parseList(flag, text);
+}
+
+/** Parses an integer; throws UsageError for another text or a number out of range. */
+export function parseCount(flag: string, text: string, range: Range): number {
+  return inRange(flag, text, parseAmount(text, COUNT_UNITS), range, COUNT_UNITS);
+}
+
+/** Parses operations per second, which may have a fraction. */
+export function parseRate(flag: string, text: string, range: Range): number {
+  return inRange(flag, text, parseAmount(text, COUNT_UNITS), range);
+}
+
+/** Parses a number that may have a fraction, as a share; `parseRate` is for rates. */
+export function parseNumber(flag: string, text: string, range: Range): number {
+  return inRange(flag, text, parseQuantity(text, COUNT_UNITS), range);
+}
+
+export function parseBytes(flag: string, text: string, range: Range): number {
+  return inRange(flag, text, parseAmount(text, BYTE_UNITS), range, BYTE_UNITS);
+}
+
+/** Returns milliseconds. @param range in milliseconds. */
+export function parseDuration(flag: string, text: string, range: Range): number {
+  const valueMs = parseQuantity(text, TIME_UNITS);
+  if (!Number.isNaN(valueMs)) return inRange(flag, text, valueMs, range);
+  const what = `${quoted(text)} is not a time with its unit, as 200ms, 5s or 2min`;
+  throw new UsageError(`${flag} ${explainSigns(text, TIME_UNITS, false) ?? what}`);
+}
+
+/**
+ * Parses a time for a flag that names its unit, which a number without one then has.
+ *
+ * @param range in this unit, as the result.
+ */
+export function parseTimeIn(
+  unit: keyof typeof TIME_UNITS,
+  flag: string,
+  text: string,
+  range: Range,
+): number {
+  const unitMs = TIME_UNITS[unit];
+  // A count of units may have its suffix too: 1k seconds.
+  const counts = Object.entries(COUNT_UNITS).map(([name, n]) => [name, n * unitMs]);
+  const value = parseQuantity(text, { ...Object.fromEntries(counts), ...TIME_UNITS }) / unitMs;
+  if (!Number.isNaN(value)) return inRange(flag, text, value, range);
+  const what = `${quoted(text)} is not a time, as 5, 5${unit} or 1h`;
+  throw new UsageError(`${flag} ${explainSigns(text, TIME_UNITS, false) ?? what}`);
+}
+
+/** @param whole units of a number that must be whole; absent for others. */
+function inRange(flag: string, text: string, value: number, range: Range, whole?: Units): number {
+  const max = range.max ?? Number.MAX_SAFE_INTEGER;
+  if (Number.isNaN(value) || (whole !== undefined && !Number.isInteger(value))) {
+    const signs = explainSigns(text, whole ?? COUNT_UNITS, whole !== undefined);
+    const kind = whole === undefined ? "a number" : "a whole number";
+    const what = whole === BYTE_UNITS ? "a size, as 400 or 4KiB" : kind;
+    throw new UsageError(`${flag} ${signs ?? `${quoted(text)} is not ${what}`}`);
+  }
+  if (value >= range.min && value <= max) return value;
+  const to = range.max === undefined && value < range.min ? "" : ` and at most ${max}`;
+  const from = range.min === Number.MIN_VALUE ? "above 0" : `at least ${range.min}`;
+  throw new UsageError(`${flag} ${quoted(text)} must be ${from}${to}`);
+}
+
+/** Returns ascending, distinct indices. Throws UsageError for an invalid list. */
+export function parseIndexes(flag: string, text: string): number[] {
+  const indexes = new Set<number>();
+  if (text === "none") return [];
+  for (const part of text.split(",")) {
+    const match = /^(\d{1,7})(?:-(\d{1,7}))?$/.exec(part);
+    if (match === null) {
+      const example = "write a list such as 0,3-7, or none";
+      throw new UsageError(`${flag} ${quoted(text)} is no list of numbers; ${example}`);
+    }
+    const from = Number(match[1]);
+    const to = Number(match[2] ?? from);
+    if (to < from) throw new UsageError(`${flag}: ${part} runs backwards; write ${to}-${from}`);
+    for (let index = from; index <= to; index++) indexes.add(index);
+  }
+  return [...indexes].sort((a, b) => a - b);
+}
+
+/** The inverse of `parseIndexes`: the shortest text for ascending indices. */
+export function formatIndexes(indexes: readonly number[]): string {
+  const parts: string[] = [];
+  for (let i = 0; i < indexes.length; ) {
+    let end = i;
+    while (end + 1 < indexes.length && indexes[end + 1] === indexes[end]! + 1) end++;
+    parts.push(end === i ? `${indexes[i]}` : `${indexes[i]}-${indexes[end]}`);
+    i = end + 1;
+  }
+  return parts.length === 0 ? "none" : parts.join(",");
+}
+
+/** Number of nodes by data centre, in the order of the flag. @throws UsageError */
+export function parseCentres(text: string): Record<string, number> {
+  const centres = new Map<string, number>();
+  for (const part of parseList("--dc", text)) {
+    const [name = "", count = ""] = part.split(":");
+    if (name === "") throw new UsageError(`--dc ${part}: a data centre has a name, as eu:3`);
+    if (centres.has(name)) throw new UsageError(`--dc ${text}: ${name} is given twice`);
+    centres.set(name, parseCount(`--dc ${name}`, count, { min: 1 }));
+  }
+  return Object.fromEntries(centres);
+}

@@ -1,0 +1,157 @@
+// Reads text files that users name, in the encodings in which people save them.
+
+import { isUtf8 } from "node:buffer";
+import fs from "node:fs";
+import path from "node:path";
+import { shellWord } from "../../reports/text/format.ts";
+import { UsageError } from "./usage.ts";
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: "there is no such file",
+  ENOTDIR: "there is no such file",
+  EISDIR: "it is a folder",
+  EACCES: "it may not be read",
+  ERR_STRING_TOO_LONG: "it is larger than the 512 MiB that one text can have; split it",
+  ERR_FS_FILE_TOO_LARGE: "it is larger than 2 GiB",
+};
+
+/**
+ * Reads a text file named by the user and normalizes its line ends to line feeds. Throws UsageError
+ * when it cannot be read, or is neither UTF-8 nor UTF-16.
+ *
+ * @param otherwise encoding to assume instead of an error, if the file format defines one.
+ */
+export function readInput(file: string, otherwise?: "latin1"): string {
+  return readAs(file, (bytes) => decodeText(bytes, otherwise));
+}
+
+/** Like `readInput`, but returns UTF-8 with its line ends, for files longer than any string. */
+export function readInputBytes(file: string): Buffer {
+  return readAs(file, toUtf8);
+}
+
+function readAs<T>(file: string, decode: (bytes: Buffer) => T): T {
+  try {
+    return decode(fs.readFileSync(file));
+  } catch (error) {
+    if (error instanceof NoTextError) {
+      throw new UsageError(`${file} ${error.message}${cureOf(error, file)}`);
+    }
+    const { code } = error as NodeJS.ErrnoException;
+    throw new UsageError(`cannot read ${file}: ${REASONS[code ?? ""] ?? code ?? String(error)}`);
+  }
+}
+
+function cureOf({ isOtherEncoding }: NoTextError, file: string): string {
+  if (!isOtherEncoding) return "";
+  const words = [shellWord(file), ">", `utf8-${shellWord(path.basename(file))}`].join(" ");
+  const command = `iconv -f WINDOWS-1252 -t UTF-8 ${words}`;
+  return `; save it as UTF-8, or convert it from what it is: ${command}`;
+}
+
+/** Reason why bytes are not text, phrased to follow the name of the file. */
+class NoTextError extends Error {
+  /** Whether saving the text in another encoding would help. */
+  readonly isOtherEncoding: boolean;
+
+  constructor(message: string, isOtherEncoding: boolean) {
+    super(message);
+    this.name = "NoTextError";
+    this.isOtherEncoding = isOtherEncoding;
+  }
+}
+
+const LINE_FEED = 10;
+const CARRIAGE_RETURN = 13;
+
+/** First bytes of file types that must be unpacked or exported first. */
+const SIGNATURES: readonly (readonly [start: string, what: string])[] = [
+  ["1f8b", "is compressed; unpack it first: gunzip"],
+  ["28b52ffd", "is compressed; unpack it first: unzstd"],
+  ["504b0304", "is a zip archive or a spreadsheet; unpack it, or save the sheet as CSV UTF-8"],
+];
+
+/**
+ * Decodes text as people save it: UTF-8 with or without a byte-order mark, or the UTF-16 of Windows
+ * programs, with any line ends.
+ *
+ *  1. A byte-order mark determines the encoding. Without one, a zero byte in the first character
+ *     means UTF-16, since all supported files begin with an ASCII character (RFC 4627, 3).
+ *  2. Every line end becomes a line feed, so that parsers handle only one kind.
+ *  3. Other encodings are not guessed but refused with the position, because a wrong code page
+ *     could make two different keys equal.
+ *
+ * @throws NoTextError; ERR_STRING_TOO_LONG as Node does
+ */
+function decodeText(bytes: Buffer, otherwise?: "latin1"): string {
+  const text = toUtf8(bytes, otherwise).toString();
+  return text.includes("\r") ? text.replace(/\r\n?/g, "\n") : text;
+}
+
+/** Converts to UTF-8 without a byte-order mark; line ends are unchanged. @throws NoTextError */
+function toUtf8(bytes: Buffer, otherwise?: "latin1"): Buffer {
+  const start = bytes.toString("hex", 0, 4);
+  const signature = SIGNATURES.find(([begin]) => start.startsWith(begin));
+  if (signature !== undefined) throw new NoTextError(signature[1], false);
+  const utf16 = utf16Of(bytes);
+  if (utf16 !== undefined) return Buffer.from(decodeUtf16(bytes, utf16));
+  const zero = bytes.indexOf(0);
+  if (zero >= 0) throw notUtf8(bytes, zero);
+  if (!isUtf8(bytes)) {
+    if (otherwise !== undefined) return Buffer.from(bytes.toString(otherwise));
+    throw notUtf8(bytes, firstInvalid(bytes));
+  }
+  return start.startsWith("efbbbf") ? bytes.subarray(3) : bytes;
+}
+
+function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
+  if (first === undefined || second === undefined) return undefined;
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
+  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
+  return undefined;
+}
+
+function decodeUtf16(bytes: Buffer, encoding: string): string {
+  let text: string | undefined;
+  try {
+    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ERR_ENCODING_INVALID_ENCODED_DATA") throw error;
+  }
+  if (text !== undefined && !text.includes("\0")) return text;
+  throw new NoTextError(
+    `begins as ${encoding.toUpperCase()} and does not go on so; save it again as UTF-8`,
+    false,
+  );
+}
+
+function notUtf8(bytes: Buffer, at: number): NoTextError {
+  let line = 1;
+  let lineStart = 0;
+  for (let i = 0; i < at; i++) {
+    const isCrlf = bytes[i] === CARRIAGE_RETURN && bytes[i + 1] === LINE_FEED;
+    if (isCrlf || (bytes[i] !== LINE_FEED && bytes[i] !== CARRIAGE_RETURN)) continue;
+    line++;
+    lineStart = i + 1;
+  }
+  const byte = `0x${bytes.toString("hex", at, at + 1)}`;
+  const where = `line ${line} has the byte ${byte} at position ${at - lineStart + 1}`;
+  return new NoTextError(`is not UTF-8: ${where}`, true);
+}
+
+/** Offset of the first invalid byte; the bytes must not be valid UTF-8. */
+function firstInvalid(bytes: Buffer): number {
+  // A line feed is never part of a longer character, so the search can go line by line.
+  const endOf = (start: number) => {
+    const found = bytes.indexOf(LINE_FEED, start);
+    return found < 0 ? bytes.length : found;
+  };
+  let start = 0;
+  while (isUtf8(bytes.subarray(start, endOf(start)))) start = endOf(start) + 1;
+  const line = bytes.toString("utf8", start, endOf(start));
+  for (let at = line.indexOf("\ufffd"); ; at = line.indexOf("\ufffd", at + 1)) {
+    const place = start + Buffer.byteLength(line.slice(0, at));
+    // The text may contain the replacement character itself.
+    if (bytes.toString("hex", place, place + 3) !== "efbfbd") return place;
+  }
+}

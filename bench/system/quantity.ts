@@ -1,0 +1,108 @@
+// Parses quantities as people write them: 1_000_000, 1e6, 1M; 32MiB, 300 MB; 200ms, 5 s.
+
+import { quoted } from "../../workloads/nearest.ts";
+
+const QUANTITY = /^([+-]?)(\d+(?:_\d+)*(?:\.\d+)?|\.\d+)(e[+-]?\d+)?\s*([a-zµ]*)$/i;
+
+/** Factor of each unit by its lower-case name; "" if the unit is optional. */
+export type Units = Readonly<Record<string, number>>;
+
+export const COUNT_UNITS: Units = { "": 1, k: 1e3, m: 1e6, g: 1e9 };
+/** Times in milliseconds, which always need a unit. */
+export const TIME_UNITS = { ms: 1, s: 1e3, min: 60e3, h: 3600e3 } as const satisfies Units;
+const PLAIN: Units = { "": 1 };
+/** All spellings of byte units are powers of 1024, as in db_bench. */
+export const BYTE_UNITS: Units = {
+  "": 1,
+  b: 1,
+  k: 2 ** 10,
+  kb: 2 ** 10,
+  kib: 2 ** 10,
+  m: 2 ** 20,
+  mb: 2 ** 20,
+  mib: 2 ** 20,
+  g: 2 ** 30,
+  gb: 2 ** 30,
+  gib: 2 ** 30,
+  t: 2 ** 40,
+  tb: 2 ** 40,
+  tib: 2 ** 40,
+};
+
+/** Parses true, false or a number, which may have a unit if `name` ends in `Bytes`. */
+export function parseEngineSetting(name: string, text: string): string | number | boolean {
+  if (text === "true" || text === "false") return text === "true";
+  const value = parseQuantity(text, name.endsWith("Bytes") ? BYTE_UNITS : PLAIN);
+  // The engine can explain best what is wrong with the text.
+  return Number.isNaN(value) ? text : value;
+}
+
+/** The value as `parseEngineSetting` reads it, with a unit where that is exact: 12MiB. */
+export function engineSettingText(name: string, value: string | number | boolean): string {
+  if (!name.endsWith("Bytes") || typeof value !== "number" || value <= 0) return String(value);
+  const unit = ["GiB", "MiB", "KiB"].find((each) => value % BYTE_UNITS[each.toLowerCase()]! === 0);
+  return unit === undefined ? String(value) : `${value / BYTE_UNITS[unit.toLowerCase()]!}${unit}`;
+}
+
+/**
+ * A point before three digits, which many countries write between thousands: 100.000, 12.500. Other
+ * fractions of three digits are taken as written, since nobody writes the zero behind 12.5.
+ */
+const POINT_OR_THOUSANDS = /^\+?(?:[1-9]\d{0,2}\.\d\d0|[1-9]\d*\.000)(?![\de])/i;
+
+/** Whether the point of a number may be a decimal sign or one between thousands. */
+export function isAmbiguous(text: string): boolean {
+  return POINT_OR_THOUSANDS.test(text.trim());
+}
+
+/**
+ * Parses a count, a rate or a size. Returns NaN as `parseQuantity` does, and for an ambiguous
+ * number: read as a hundred, a limit of 100.000 would let every store pass.
+ */
+export function parseAmount(text: string, units: Units): number {
+  return isAmbiguous(text) ? Number.NaN : parseQuantity(text, units);
+}
+
+/** Groups: digits, sign, three digits, further thousands, unit. */
+const GROUPED = /^([1-9]\d*)([.,'’ \u00a0\u202f])(\d{3})((?:\2\d{3})*)\s*([a-zµ]*)$/i;
+
+/**
+ * Explains a number with a decimal comma, or with signs between its thousands, and names what it
+ * can mean: `"100.000" can mean 100 or 100000: write one of the two`. Undefined for other texts.
+ *
+ * @param isWhole leaves out what is no whole number
+ */
+export function explainSigns(text: string, units: Units, isWhole: boolean): string | undefined {
+  const [, first, sign = "", digits, more = "", unit] = GROUPED.exec(text.trim()) ?? [];
+  if (first === undefined) {
+    const point = text.trim().replace(",", ".");
+    if (point === text.trim() || Number.isNaN(parseQuantity(point, units))) return undefined;
+    return `${quoted(text)} has a decimal comma: write ${point}`;
+  }
+  const many = `${first}${digits}${more.replaceAll(sign, "")}${unit}`;
+  if (Number.isNaN(parseQuantity(many, units))) return undefined;
+  const few = `${Number(`${first}.${digits}`)}${unit}`;
+  const isDecimal = more === "" && (sign === "." || sign === ",");
+  if (isDecimal && (!isWhole || Number.isInteger(parseQuantity(few, units)))) {
+    return `${quoted(text)} can mean ${few} or ${many}: write one of the two`;
+  }
+  return `${quoted(text)} has a sign between the thousands: write ${many}`;
+}
+
+/** A comma within a number: 1,000 or 1,5KiB. A list may have 16,128, but never 000 or 024. */
+const OWN_COMMA = /,0\d|^\d{1,2},\d+(%|[a-zµ]+)$/i;
+
+/** Whether a text with commas is one number, and so no list. */
+export function hasOwnComma(text: string): boolean {
+  return OWN_COMMA.test(text.trim());
+}
+
+/** Returns NaN for a text that is not a number, or has an unknown unit. */
+export function parseQuantity(text: string, units: Units): number {
+  const match = QUANTITY.exec(text.trim());
+  if (match === null) return Number.NaN;
+  const [, sign, digits, exponent = "", suffix] = match;
+  const unit = units[suffix!.toLowerCase()];
+  if (unit === undefined) return Number.NaN;
+  return Number(`${sign}${digits!.replaceAll("_", "")}${exponent}`) * unit;
+}

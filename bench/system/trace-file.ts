@@ -1,0 +1,17 @@
+// Reads the file of `--trace`.
+
+import { WorkloadError } from "../../workloads/errors.ts";
+import { OperationTrace } from "../../workloads/patterns/trace.ts";
+import { readInputBytes } from "./input-file.ts";
+import { UsageError } from "./usage.ts";
+
+/** Throws UsageError with the number of a line that is malformed. */
+export function readTrace(file: string): OperationTrace {
+  const text = readInputBytes(file);
+  try {
+    return new OperationTrace(text);
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    throw new UsageError(`${file}: ${error.message}`);
+  }
+}

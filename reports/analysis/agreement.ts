@@ -1,0 +1,183 @@
+// Decides whether a repeated result agrees with its original. Speeds belong to a machine, so it
+// compares the ratio of each pair of entries, then and now.
+//
+//  1. Both results are ranked as their reports rank them, which gives two verdicts for each pair.
+//  2. A third ranking, of the value now divided by the value then, shows whether the ratio of a
+//     pair has changed significantly. Its error rate is shared by all pairs of all sets.
+//  3. Only such a change can make a pair disagree, so equal stores do that by chance in at most
+//     `DEFAULT_ERROR_RATE` of the repeats.
+
+import {
+  type Agreement,
+  type ComparedPair,
+  OUTCOMES,
+  type Outcome,
+  type RepeatedSet,
+} from "../model/agreement.ts";
+import type { ClaimVerdict } from "../model/claims.ts";
+import { formatCount, formatDigits } from "../text/format.ts";
+import { type Comparison, DEFAULT_ERROR_RATE } from "./compare.ts";
+import { describeRunsNeeded, formatInterval } from "./comparison-text.ts";
+import { findMetric } from "./metrics.ts";
+import { rank } from "./ranking.ts";
+
+/** Ratios differ between machines, so one that changes by less than this factor still agrees. */
+export const RATIO_CHANGE_MAX = 1.5;
+/** A result lists this many pairs, the most serious first, and counts the others. */
+const PAIRS_LISTED_MAX = 25;
+
+type Entry = RepeatedSet["entries"][number];
+
+/** A result has one claim with this text, for programs that read only its claims. */
+export const AGREEMENT_CLAIM = "all pairs have the order and the ratio of the original";
+
+export const CLAIM_VERDICT_BY_OUTCOME: Readonly<Record<Outcome, ClaimVerdict>> = {
+  disagrees: "fails",
+  changed: "fails",
+  inconclusive: "undecided",
+  agrees: "holds",
+};
+
+interface PairSummary extends Pick<Agreement, "outcome" | "counts" | "pairs"> {
+  /** The names of the pairs that were inconclusive in the original, and have not changed. */
+  readonly undecided: readonly string[];
+}
+
+export function comparePairs(sets: readonly RepeatedSet[]): PairSummary {
+  const all = sets.flatMap((set) => compareSet(set, DEFAULT_ERROR_RATE / sets.length));
+  const pairs = all.filter((pair): pair is ComparedPair => pair.outcome !== undefined);
+  const measureChange = ({ before, now }: ComparedPair) =>
+    Math.abs(Math.log(now.ratio / before.ratio));
+  pairs.sort((x, y) => {
+    const order = OUTCOMES.indexOf(x.outcome) - OUTCOMES.indexOf(y.outcome);
+    return order || measureChange(y) - measureChange(x);
+  });
+  const counts = { disagrees: 0, changed: 0, inconclusive: 0, agrees: 0 };
+  for (const { outcome } of pairs) counts[outcome]++;
+  const isIncomplete = sets.some(({ entries }) => entries.some((it) => it.before && !it.now));
+  const outcome = OUTCOMES.find((it) => counts[it] > 0 || (it === "inconclusive" && isIncomplete));
+  return {
+    ...(outcome && { outcome }),
+    counts,
+    pairs: pairs.slice(0, PAIRS_LISTED_MAX),
+    undecided: all.filter((pair) => pair.outcome === undefined).map(formatPair),
+  };
+}
+
+function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) {
+  const better = findMetric(metric)?.better ?? "higher";
+  const rankRuns = (side: "before" | "now") => {
+    const ranked = entries.filter((entry) => entry[side] !== undefined);
+    return rank(new Map(ranked.map((entry) => [entry, new Map(entry[side])])), { better });
+  };
+  const [then, today] = [rankRuns("before"), rankRuns("now")];
+  const common = then.places.flat().filter((entry) => entry.now !== undefined);
+  const changes = rank(new Map(common.map((it) => [it, divideRuns(it)])), { errorRate, margin: 0 });
+  return common.flatMap((a, i) => {
+    return common.slice(i + 1).flatMap((b) => {
+      const [before, now] = [then.compare(a, b), today.compare(a, b)];
+      // Entries without two common repeats have no interval, and JSON has no infinity.
+      if (Math.min(before.runs, now.runs) < 2) return [];
+      const { verdict } = changes.compare(a, b);
+      const outcome = classify(before, now, verdict === "better" || verdict === "worse");
+      const names = { set: title, metric, a: a.name, b: b.name };
+      return [{ ...names, before: shorten(before), now: shorten(now), outcome }];
+    });
+  });
+}
+
+/** The two results are independent, so any fixed pairing of their runs is valid. */
+function divideRuns({ before, now }: Entry): Map<number, number> {
+  const common = now!.slice(0, before!.length);
+  return new Map(common.map(([, value], i) => [i, value / before![i]![1]]));
+}
+
+/** Returns undefined if the original gives nothing to agree with. */
+function classify(before: Comparison, now: Comparison, hasChanged: boolean): Outcome | undefined {
+  const isFar = Math.max(now.ratio / before.ratio, before.ratio / now.ratio) > RATIO_CHANGE_MAX;
+  const isSame = before.verdict === now.verdict;
+  const areDecided = before.verdict !== "inconclusive" && now.verdict !== "inconclusive";
+  if (hasChanged && areDecided && !isSame) return "disagrees";
+  if (hasChanged && isFar) return "changed";
+  if (before.verdict === "inconclusive") return undefined;
+  return isSame && !isFar ? "agrees" : "inconclusive";
+}
+
+function shorten({ verdict, ratio, interval, runsNeeded }: Comparison): ComparedPair["now"] {
+  return {
+    verdict,
+    ratio: roundValue(ratio),
+    interval: [roundValue(interval[0]), roundValue(interval[1])],
+    ...(runsNeeded !== undefined && { runsNeeded }),
+  };
+}
+
+/** No measurement has more than five digits. */
+export function roundValue(value: number): number {
+  return Number(value.toPrecision(5));
+}
+
+// Text for the terminal and for pages
+
+export const PAIR_HEAD = ["pair", "outcome", "original", "now"] as const;
+
+function formatPair({ set, a, b }: Pick<ComparedPair, "set" | "a" | "b">): string {
+  return `${a} / ${b} in ${set}`;
+}
+
+export function formatPairCells(pair: ComparedPair): string[] {
+  const ratios = [pair.before, pair.now].map((each) => {
+    return `${formatDigits(each.ratio)}x (${formatInterval(each)}), ${each.verdict}`;
+  });
+  return [`${formatPair(pair)}: ${pair.metric}`, pair.outcome, ...ratios];
+}
+
+/** Returns `3 pairs: 1 disagrees, 2 agree`. */
+export function formatCounts({ counts }: Pick<Agreement, "counts">): string {
+  const verbs = {
+    disagrees: ["disagrees", "disagree"],
+    changed: ["has another ratio", "have another ratio"],
+    inconclusive: ["is inconclusive", "are inconclusive"],
+    agrees: ["agrees", "agree"],
+  };
+  const parts = OUTCOMES.filter((outcome) => counts[outcome] > 0).map((outcome) => {
+    return `${formatCount(counts[outcome])} ${verbs[outcome][counts[outcome] === 1 ? 0 : 1]}`;
+  });
+  const total = countPairs(counts);
+  if (total === 0) return "no pair was compared";
+  return `${formatCount(total)} ${total === 1 ? "pair" : "pairs"}: ${parts.join(", ")}`;
+}
+
+function countPairs(counts: Agreement["counts"]): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0);
+}
+
+const CONCLUSIONS: Readonly<Record<Outcome, string>> = {
+  disagrees: "The repeat disagrees with the original",
+  changed: "The repeat finds other ratios than the original",
+  inconclusive: "The repeat is inconclusive",
+  agrees: "The compared pairs agree with the original",
+};
+
+/** Returns the sentences below the table of pairs, the conclusion first. */
+export function describeAgreement(agreement: Agreement): string[] {
+  const { outcome, counts, pairs, notCompared } = agreement;
+  const lines = [
+    outcome === undefined
+      ? "No speeds were compared with the original."
+      : `${CONCLUSIONS[outcome]} (${formatCounts(agreement)}).`,
+  ];
+  if (countPairs(counts) > pairs.length) {
+    lines.push(`The table has the ${pairs.length} most serious pairs.`);
+  }
+  const open = pairs.filter((pair) => pair.outcome === "inconclusive").map(({ now }) => now);
+  if (open.length > 0) lines.push(`For the inconclusive pairs ${describeRunsNeeded(open)}.`);
+  if (pairs.length > 0) {
+    const ratio = `its ratio changed by a factor of at most ${RATIO_CHANGE_MAX}`;
+    lines.push(`A pair agrees if its verdict is the same and ${ratio}.`);
+  }
+  return [
+    ...lines,
+    ...notCompared.map(({ reason, names }) => `Not compared (${reason}): ${names}.`),
+  ];
+}

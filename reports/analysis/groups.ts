@@ -1,0 +1,460 @@
+// Groups rows into repeats, and repeats into sets that may be compared.
+//
+//  1. Each result gets a label; its rows belong to subjects.
+//  2. Rows of one subject that differ only in the run number are the repeats of one Group.
+//  3. Groups of equal benchmark, conditions and hardware are one ComparisonSet. Nothing is ever
+//     compared across sets.
+//  4. A failed run is not among the rows of any group, nor is one that computed its figures.
+
+import type { ClusterSettings, Environment, Loop, Result, Row, RowFault } from "../model/result.ts";
+import { assignSlots } from "../page/palette.ts";
+import {
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatInstant,
+  formatRate,
+} from "../text/format.ts";
+import { isAllFailed } from "./latencies.ts";
+
+/** The repeats of one benchmark of one subject, sorted by run; never empty. */
+export interface Group {
+  readonly subject: Subject;
+  readonly engineVersion: string;
+  readonly rows: readonly Row[];
+  /** The repeats that failed. They have no values, but make those of the others unusable. */
+  readonly failed: readonly Row[];
+}
+
+/** Groups whose figures may be compared. */
+export interface ComparisonSet {
+  /** Anchor in the page: `set-1`, `set-2`, ... */
+  readonly id: string;
+  /** The benchmark, and whatever distinguishes this set from others of the same benchmark. */
+  readonly title: string;
+  readonly benchmark: string;
+  /** Durability, clients, records and load, in words. */
+  readonly conditions: string;
+  readonly open: boolean;
+  /** Key of the machine; sets with equal keys may be compared. */
+  readonly machine: string;
+  readonly groups: readonly Group[];
+}
+
+/** Median and range of a figure over repeats. */
+export interface Spread {
+  readonly median: number;
+  readonly min: number;
+  readonly max: number;
+  /** Number of repeats that have the figure; at least 1. */
+  readonly count: number;
+}
+
+/** Median and range of the values that are present; absent when none is. */
+export function spread(values: readonly (number | undefined)[]): Spread | undefined {
+  const sorted = values.filter((v) => v !== undefined && Number.isFinite(v)) as number[];
+  if (sorted.length === 0) return undefined;
+  sorted.sort((a, b) => a - b);
+  const middle = sorted.length >> 1;
+  const upper = sorted[middle]!;
+  const median = sorted.length % 2 === 1 ? upper : (sorted[middle - 1]! + upper) / 2;
+  return { median, min: sorted[0]!, max: sorted[sorted.length - 1]!, count: sorted.length };
+}
+
+/**
+ * The repeat with the median throughput; the lower of the middle two for an even number. Runs in
+ * which all operations failed have no throughput and count only if all runs failed.
+ */
+export function medianRun(group: Group): Row {
+  const answered = group.rows.filter((row) => !isAllFailed(row));
+  const rows = answered.length > 0 ? answered : group.rows;
+  const sorted = [...rows].sort((a, b) => a.opsPerSec - b.opsPerSec);
+  return sorted[(sorted.length - 1) >> 1]!;
+}
+
+/** Returns the given labels, else title and start of each result, numbered where they are equal. */
+export function labelResults(results: readonly Result[], given: readonly string[] = []): string[] {
+  const labels = results.map(
+    (result, i) => given[i] ?? `${result.title}, ${formatInstant(result.startedAt)}`,
+  );
+  const counts = new Map<string, number>();
+  return labels.map((label) => {
+    const count = (counts.get(label) ?? 0) + 1;
+    counts.set(label, count);
+    return count === 1 ? label : `${label} (${count})`;
+  });
+}
+
+/** Groups all rows into sets by first appearance; groups within a set are in order of subjects. */
+export function comparisonSets(
+  results: readonly Result[],
+  subjects: readonly Subject[],
+): ComparisonSet[] {
+  const subjectOf = new Map(subjects.flatMap((each) => [...each.rows].map((row) => [row, each])));
+  const sets = new Map<string, Map<string, { subject: Subject; rows: Row[] }>>();
+  for (const result of results) {
+    const machine = machineKey(result.environment);
+    for (const row of result.rows) {
+      if (row.failure !== undefined || row.figures !== undefined) continue;
+      const setKey = `${machine} ${conditionsKey(row)}`;
+      const groups = sets.get(setKey) ?? new Map();
+      sets.set(setKey, groups);
+      const subject = subjectOf.get(row)!;
+      const groupKey = JSON.stringify([subject.name, row.engineVersion]);
+      const group = groups.get(groupKey) ?? { subject, rows: [] };
+      groups.set(groupKey, group);
+      group.rows.push(row);
+    }
+  }
+  const places = new Map(subjects.map((subject, index) => [subject, index]));
+  const order = (group: Group): number => places.get(group.subject)!;
+  const failed = Map.groupBy(
+    results.flatMap(({ rows }) => rows.filter(({ failure }) => failure !== undefined)),
+    (row) => subjectOf.get(row),
+  );
+  const list = [...sets.values()].map((groups) =>
+    [...groups.values()]
+      .map((found) => toGroup(found, failed.get(found.subject) ?? []))
+      .sort((a, b) => order(a) - order(b)),
+  );
+  const environmentOf = ([group]: readonly Group[]) =>
+    results[group!.subject.resultIndex]!.environment;
+  const byBenchmark = Map.groupBy(list, benchmarkOf);
+  const apart = new Map(
+    [...byBenchmark].map(([name, rivals]) => [name, differences(rivals, environmentOf)]),
+  );
+  return list.map((groups, index) =>
+    toSet(groups, index, environmentOf(groups), apart.get(benchmarkOf(groups))!),
+  );
+}
+
+function benchmarkOf([group]: readonly Group[]): string {
+  return group!.rows[0]!.benchmark;
+}
+
+function toGroup(found: { subject: Subject; rows: Row[] }, failed: readonly Row[]): Group {
+  const rows = [...found.rows].sort((a, b) => a.run - b.run);
+  const first = rows[0]!;
+  return {
+    subject: found.subject,
+    engineVersion: first.engineVersion,
+    rows,
+    failed: failed.filter((row) => isFailedRepeat(row, first)),
+  };
+}
+
+/** A run that failed before it was measured lacks some conditions, but it has its factors. */
+function isFailedRepeat(row: Row, of: Row): boolean {
+  const hasSameFactors = wordsOf(row.factors) === wordsOf(of.factors);
+  const completed = row.operations === 0 && hasSameFactors ? { ...of, ...row } : row;
+  return conditionsKey(completed) === conditionsKey(of);
+}
+
+function toSet(
+  groups: readonly Group[],
+  index: number,
+  environment: Environment,
+  apart: Differences,
+): ComparisonSet {
+  const row = groups[0]!.rows[0]!;
+  const conditions = conditionsOf(row);
+  const words = conditions.filter((text, i) => text !== "" && apart.conditions[i]);
+  if (apart.machine) words.push(environment.cpuModel);
+  return {
+    id: `set-${index + 1}`,
+    title: [row.benchmark, ...words].join(" · "),
+    benchmark: row.benchmark,
+    conditions: conditions.filter((text) => text !== "").join(" · "),
+    open: row.loop.kind === "open",
+    machine: machineKey(environment),
+    groups,
+  };
+}
+
+/** What differs among the sets of one benchmark, and so belongs into their titles. */
+interface Differences {
+  /** By the index in `conditionsOf`. */
+  readonly conditions: readonly boolean[];
+  readonly machine: boolean;
+}
+
+function differences(
+  rivals: readonly (readonly Group[])[],
+  environmentOf: (groups: readonly Group[]) => Environment,
+): Differences {
+  return {
+    conditions: differing(rivals.map(([group]) => conditionsOf(group!.rows[0]!))),
+    machine: new Set(rivals.map((each) => machineKey(environmentOf(each)))).size > 1,
+  };
+}
+
+/** Key of the hardware and system: figures are compared only between machines with equal keys. */
+export function machineKey(environment: Environment): string {
+  const { cpuModel, cores, memoryBytes, platform, fileSystem } = environment;
+  // The kernel reserves a varying amount at each boot, so memory is compared in whole GiB.
+  const memoryGiB = Math.round(memoryBytes / 1024 ** 3);
+  return JSON.stringify([cpuModel, cores, memoryGiB, platform, fileSystem ?? null]);
+}
+
+/**
+ * The unit of comparison: an engine of a result or, where one engine was measured in clusters with
+ * several settings, each of these settings. A subject keeps its name and colour in all of a report.
+ *
+ *  1. Cluster settings are named by short words (`n3 r1 w2`), and only those that differ between
+ *     the rows of the engine.
+ *  2. A factor of an experiment that shows in no other field adds one more word, since rows that
+ *     differ in it are not repeats of each other.
+ */
+export interface Subject {
+  /** Engine and setting, followed by the label of the result when there are several results. */
+  readonly name: string;
+  /** Engine and setting; the same in all results. */
+  readonly store: string;
+  readonly engine: string;
+  readonly resultIndex: number;
+  /** Index of its colour in the palette. */
+  readonly slot: number;
+  readonly rows: ReadonlySet<Row>;
+}
+
+/** Name of the engine that answers immediately without storing anything. */
+const NULL_ENGINE = "null";
+
+/** Whether a subject measures the harness itself, the upper bound of what can be measured. */
+export function measuresHarness(subject: Subject): boolean {
+  // The name may be followed by settings.
+  return subject.engine.split(" ")[0] === NULL_ENGINE;
+}
+
+/** The subjects of all results, by first appearance of engine and setting, then by result. */
+export function subjectsOf(results: readonly Result[], labels: readonly string[]): Subject[] {
+  const nameOf = storeNames(results);
+  const found = results.flatMap((result, resultIndex) => {
+    const stores = new Map<string, Set<Row>>();
+    for (const row of result.rows) {
+      const store = nameOf(row);
+      stores.set(store, (stores.get(store) ?? new Set<Row>()).add(row));
+    }
+    return [...stores].map(([store, rows]) => {
+      const [{ engine }] = rows as unknown as [Row];
+      return { store, rows, engine, resultIndex };
+    });
+  });
+  const slots = assignSlots(found.map((subject) => subject.engine));
+  const stores = new Map([...new Set(found.map(({ store }) => store))].map((name, i) => [name, i]));
+  const subjects = found.map((subject, index) => ({
+    ...subject,
+    name: results.length > 1 ? `${subject.store} · ${labels[subject.resultIndex]}` : subject.store,
+    slot: slots[index]!,
+  }));
+  return subjects.sort((a, b) => stores.get(a.store)! - stores.get(b.store)!);
+}
+
+/** By index, whether the texts differ; there is at least one list, and all have equal lengths. */
+export function differing(lists: readonly (readonly string[])[]): boolean[] {
+  return lists[0]!.map((text, i) => lists.some((other) => other[i] !== text));
+}
+
+/** What tells the runs of an engine and a benchmark apart, besides their numbers. */
+export interface Setting {
+  /** The engine, and those of its settings that differ: `lsm r1 w2`. */
+  readonly setting: string;
+  /** The conditions that differ between the runs of the benchmark: `8 clients, 1,000 records`. */
+  readonly conditions: string;
+}
+
+export function settingsOf(results: readonly Result[]): (row: Row) => Setting {
+  const nameOf = storeNames(results);
+  const byBenchmark = Map.groupBy(
+    results.flatMap(({ rows }) => rows),
+    ({ benchmark }) => benchmark,
+  );
+  const apart = new Map(
+    [...byBenchmark].map(([name, rows]) => [name, differing(rows.map((row) => conditionsOf(row)))]),
+  );
+  return (row) => {
+    const differs = apart.get(row.benchmark)!;
+    const words = conditionsOf(row).filter((text, i) => text !== "" && differs[i]);
+    // Programs and file names want plain spaces.
+    return { setting: nameOf(row), conditions: words.join(", ").replaceAll("\u202f", " ") };
+  };
+}
+
+/** Names the store of a row: the engine, and those of its settings that differ between rows. */
+function storeNames(results: readonly Result[]): (row: Row) => string {
+  const rows = results.flatMap((result) => result.rows);
+  const factors = untoldFactors(results);
+  const words = new Map(rows.map((row) => [row, settingWords(row, factors)]));
+  const byEngine = Map.groupBy(words, ([{ engine }]) => engine);
+  const apart = new Map(
+    [...byEngine].map(([engine, all]) => [engine, differing(all.map(([, own]) => own))]),
+  );
+  return (row) => {
+    const differs = apart.get(row.engine)!;
+    const shown = words.get(row)!.filter((word, i) => differs[i] && word !== "");
+    return [row.engine, ...shown].join(" ");
+  };
+}
+
+/** The levels of another database, which its engine's name lacks: " writes WAIT 1". */
+export function levelWords(cluster: Pick<ClusterSettings, "reads" | "writes"> | undefined): string {
+  const { reads, writes } = cluster ?? {};
+  return reads === undefined ? "" : ` reads ${reads} writes ${writes}`;
+}
+
+/** Factors that are names of entries, and say enough alone. */
+const NAMED: ReadonlySet<string> = new Set(["cluster", "keyspace", "consistency", "load"]);
+
+/** One word per setting, "" where it is unset; equal indices mean equal settings. */
+function settingWords(row: Row, factors: readonly string[]): string[] {
+  const { cluster } = row;
+  const word = (name: string, value: string | number | undefined) =>
+    value === undefined ? "" : `${name}${value}`;
+  const centres = Object.entries(cluster?.centres ?? {}).map(([name, nodes]) => `${name}:${nodes}`);
+  return [
+    word("x", cluster?.nodes),
+    centres.join("+"),
+    word("n", cluster?.n),
+    word("", cluster?.level),
+    word("reads ", cluster?.reads),
+    word("writes ", cluster?.writes),
+    word("r", cluster?.r),
+    word("w", cluster?.w),
+    word("pr", cluster?.pr),
+    word("pw", cluster?.pw),
+    word("", cluster?.conflicts),
+    word("fan-out ", cluster?.fanOut),
+    word("repair ", cluster?.repair),
+    cluster?.sloppy === true ? "sloppy" : "",
+    ...factors.map((name) => word(NAMED.has(name) ? "" : `${name} `, row.factors?.[name])),
+  ];
+}
+
+/** Names of factors that differ between rows which are otherwise equal. */
+function untoldFactors(results: readonly Result[]): string[] {
+  const untold = new Set<string>();
+  for (const { rows } of results) {
+    const first = new Map<string, Row>();
+    for (const row of rows) {
+      const key = JSON.stringify([row.engine, row.engineVersion, row.cluster, conditionsKey(row)]);
+      const other = first.get(key);
+      if (other === undefined) first.set(key, row);
+      const names = Object.keys({ ...other?.factors, ...row.factors });
+      if (other === undefined) continue;
+      for (const name of names) {
+        if (other.factors?.[name] !== row.factors?.[name]) untold.add(name);
+      }
+    }
+  }
+  return [...untold];
+}
+
+/** Texts for the values of `target`; unknown values are shown unchanged. */
+const TARGETS: Readonly<Record<string, string>> = {
+  engine: "engine alone",
+  sim: "virtual time",
+  process: "in one process",
+  processes: "a process for each node",
+  remote: "a cluster that ran already",
+  store: "another database",
+};
+
+/**
+ * The conditions under which a row was measured, in words. Equal indices mean the same condition;
+ * "" means that it is unset.
+ */
+export function conditionsOf(row: Row, cacheBytes = cacheOf(row)): string[] {
+  const { cluster } = row;
+  return [
+    `durability ${row.durability}`,
+    row.concurrency === 1 ? "1 client" : `${formatCount(row.concurrency)} clients`,
+    row.cores === undefined ? "" : `load from ${row.cores === 1 ? "1 core" : `${row.cores} cores`}`,
+    `${formatCount(row.records)} records`,
+    `values of ${formatBytes(row.valueBytes)}`,
+    cacheBytes === undefined ? "" : `cache ${formatBytes(cacheBytes)}`,
+    loopText(row.loop),
+    row.target === undefined ? "" : targetText(row.target),
+    cluster?.latency === undefined ? "" : `latencies of ${cluster.latency}`,
+    cluster?.wanMs === undefined ? "" : `${cluster.wanMs} ms between data centres`,
+    row.faults === undefined ? "" : row.faults.map(faultText).join(", "),
+    wordsOf(row.properties),
+    row.cold ? "cold store" : "",
+    row.waitForCompactions ? "writes wait for compactions" : "",
+    row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
+    wordsOf(row.conditions),
+  ];
+}
+
+/** Why the figures of a partial row do not cover all of its run. */
+export function whyPartial({ lostAgents = [] }: Row): string {
+  if (lostAgents.length === 0) return "interrupted";
+  if (lostAgents.length === 1) return `the agent at ${lostAgents[0]} was lost`;
+  return `the agents at ${lostAgents.join(", ")} were lost`;
+}
+
+/** Undefined for running clusters and other databases: nobody knows how much they cache. */
+export function cacheOf({ target, cacheBytes }: Row): number | undefined {
+  return target === "remote" || target === "store" ? undefined : cacheBytes;
+}
+
+/** Key of the conditions: rows may be compared only if their keys are equal. */
+export function conditionsKey(row: Row): string {
+  const { loop, concurrency } = row;
+  const rates = loop.kind === "closed" ? [] : [loop.ratePerSec, loop.change];
+  return JSON.stringify([unloadedKey(row), concurrency, ...rates]);
+}
+
+/** Like `conditionsKey` without the load: equal for the points of a load curve. */
+function unloadedKey(row: Row): string {
+  const { benchmark, durability, records, valueBytes, cacheBytes, loop, concurrency } = row;
+  const load =
+    loop.kind === "closed"
+      ? ["closed", ...(loop.thinkMs === undefined ? [] : [loop.thinkMs])]
+      : ["open", loop.arrivals, concurrency];
+  return JSON.stringify([
+    ...[benchmark, durability, records, valueBytes, cacheBytes, ...load],
+    ...[
+      row.cores ?? 1,
+      row.target ?? "",
+      row.cluster?.latency ?? "",
+      row.cluster?.wanMs ?? 0,
+      row.faults ?? [],
+      wordsOf(row.properties),
+      ...(row.cold ? ["cold"] : []),
+      ...(row.waitForCompactions ? ["waits"] : []),
+      ...(row.memoryBytes === undefined ? [] : [row.memoryBytes]),
+      ...(row.conditions === undefined ? [] : [wordsOf(row.conditions)]),
+    ],
+  ]);
+}
+
+/** Sorted, since equal settings are the same work in any order. */
+function wordsOf(settings: Readonly<Record<string, string | number | boolean>> = {}): string {
+  const words = Object.entries(settings).map(([name, value]) => `${name} ${value}`);
+  return words.sort().join(", ");
+}
+
+export function targetText(target: string): string {
+  return Object.hasOwn(TARGETS, target) ? TARGETS[target]! : target;
+}
+
+/** `kill n2 at 5.00 s for 10.0 s` */
+export function faultText({ kind, atMs, forMs, of }: RowFault): string {
+  const lasts = forMs === undefined ? "" : ` for ${formatDuration(forMs)}`;
+  return `${[kind, ...of].join(" ")} at ${formatDuration(atMs)}${lasts}`;
+}
+
+function loopText(loop: Loop): string {
+  if (loop.kind === "closed") {
+    const { thinkMs } = loop;
+    return `closed loop${thinkMs === undefined ? "" : `, ${formatDuration(thinkMs)} think time`}`;
+  }
+  const { arrivals, ratePerSec, change } = loop;
+  const steps = change?.steps === undefined ? "" : ` in ${change.steps} steps`;
+  const rates =
+    change === undefined
+      ? formatRate(ratePerSec)
+      : `${formatRate(ratePerSec)} to ${formatRate(change.toPerSec)}`;
+  const over = change === undefined ? "" : ` over ${formatDuration(change.overMs)}${steps}`;
+  return `open loop, ${arrivals} arrivals, ${rates} ops/s offered${over}`;
+}

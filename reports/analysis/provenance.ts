@@ -1,0 +1,57 @@
+// Identifies the machine and the code that measured a row, and recognises rows that were copied.
+
+import { digestOf, rounded } from "../model/published.ts";
+import type { Environment, Result, Row } from "../model/result.ts";
+
+/** Changes to other files of a checkout, such as experiments and docs, do not affect rows. */
+const SOURCES = /^(?:(?:bench|cluster|engines|reports|workloads)\/.*\.ts|package-lock\.json)$/;
+
+/** All that must be equal for rows to be in one result, by the names that messages use. */
+function describeEnvironment(environment: Environment): Record<string, string | number> {
+  const { cpuModel, cores, memoryBytes, platform, kernel, node, ringbench } = environment;
+  const { fileSystem = "unknown", governor = "unknown", hugePages = "unknown" } = environment;
+  const { gitCommit = "none", gitChanges = {} } = environment;
+  const changes = Object.entries(gitChanges).filter(([file]) => SOURCES.test(file));
+  return {
+    // The kernel reserves a varying amount of memory at each boot.
+    ...{ CPU: cpuModel, cores, memory: `${Math.round(memoryBytes / 2 ** 30)} GiB`, platform },
+    ...{ kernel, "file system": fileSystem, "CPU governor": governor, "huge pages": hugePages },
+    ...{ Node: node, ringbench, commit: gitCommit.slice(0, 10) },
+    "uncommitted changes": changes.length === 0 ? "none" : digestOf(changes).slice(0, 10),
+  };
+}
+
+/** Lists the differences that keep rows apart, such as `cores 2, not 8`. */
+export function compareEnvironments(then: Environment, now: Environment): string[] {
+  const ours = describeEnvironment(now);
+  return Object.entries(describeEnvironment(then))
+    .filter(([name, value]) => value !== ours[name])
+    .map(([name, value]) => `${name} ${value}, not ${ours[name]}`);
+}
+
+/** Adds `measuredOn` to a row that has just been measured in real time. */
+export function withEnvironment(row: Row, environment: Environment): Row {
+  if (row.measuredAt === undefined || row.measuredOn !== undefined) return row;
+  return { ...row, measuredOn: digestOf(describeEnvironment(environment)).slice(0, 10) };
+}
+
+/**
+ * Hashes of the rows of a result. Another result that has one of them has copied that row, since
+ * no two runs in real time have the same duration and latencies. Publishing does not change them.
+ */
+export function fingerprintRows({ kind, rows, sessions = [] }: Result): string[] {
+  const complete = rows.filter(({ failure }) => failure === undefined);
+  const isVirtual = ({ target }: Row) => target === "sim" || target === "computed";
+  const real = complete.filter((row) => !isVirtual(row) && row.elapsedNs > 0);
+  if (real.length > 0) return real.map(fingerprintRow);
+  // A genuine repeat in virtual time gives the same rows. Only its sessions show that they were
+  // not taken from the journal of the original, which earlier releases did.
+  const recorded = sessions.reduce((sum, { rowCount }) => sum + rowCount, 0);
+  return kind === "experiment" && recorded < rows.length ? complete.map(fingerprintRow) : [];
+}
+
+function fingerprintRow({ benchmark, run, operations, elapsedNs, latencyNs }: Row): string {
+  const { mean, p50, p99, max } = latencyNs ?? {};
+  const values = [benchmark, run, operations, elapsedNs, mean, p50, p99, max];
+  return digestOf(values.map(rounded)).slice(0, 12);
+}

@@ -1,0 +1,365 @@
+// The verdict: names the fastest store in plain words, as far as the runs support it. Of runs with
+// faults it says who lost what instead (survival.ts).
+//
+//  1. The metric is the rate in closed loop, with pending compactions if all stores report them,
+//     and the p99 of the response time in open loop, where the load is given.
+//  2. Groups that are unusable for this metric are excluded, each with the reason.
+//  3. With fewer than two groups left, or fewer than RANKING_RUNS_MIN runs, nothing is ranked.
+//  4. `rank` orders the others, at the default error rate and margin.
+
+import { listOf } from "../text/choice-sentences.ts";
+import { formatNanoseconds, formatRate } from "../text/format.ts";
+import { survivalText } from "../text/survival.ts";
+import { type Comparison, DEFAULT_ERROR_RATE, RUNS_NEEDED_MAX } from "./compare.ts";
+import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
+import { type ComparisonSet, type Group, measuresHarness, type Spread, spread } from "./groups.ts";
+import { type Metric, OPS_PER_SEC, P99, readSamples, SETTLED_OPS_PER_SEC } from "./metrics.ts";
+import { findGroupProblem } from "./problems.ts";
+import { type Ranking, rank } from "./ranking.ts";
+
+/** Number of runs that each group needs for a ranking. */
+export const RANKING_RUNS_MIN = 3;
+
+/** Groups that share a place, from the best. */
+export type Place = readonly RankedGroup[];
+
+export interface RankedGroup {
+  readonly group: Group;
+  readonly figure: Spread;
+}
+
+export interface SetVerdict {
+  readonly set: ComparisonSet;
+  /** Places from the best; empty when nothing is ranked. */
+  readonly places: readonly Place[];
+  /** One or more sentences of plain text. */
+  readonly text: string;
+  /** Its last sentence, after a space: who was left out, and why; empty if nobody was. */
+  readonly notRanked: string;
+  /** The metric that ranks the set. */
+  readonly metric: Metric;
+  /** Compares two groups as the ranking did. Returns undefined unless both have a place. */
+  compare(a: Group, b: Group): Comparison | undefined;
+}
+
+type Compared = Pick<ComparisonSet, "open" | "groups">;
+
+/** Step 1. A store that is not ranked anyway does not decide by what the others are ranked. */
+export function chooseRankingMetric({ open, groups }: Compared): Metric {
+  if (open) return P99;
+  const usable = groups.filter((group) => unrankable(group, OPS_PER_SEC) === undefined);
+  const rows = (usable.length > 0 ? usable : groups).flatMap((group) => group.rows);
+  const isKnown = rows.every((row) => SETTLED_OPS_PER_SEC.read(row) !== undefined);
+  return isKnown && rows.some(({ settled }) => settled) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
+}
+
+/** The values that rank a group within its set. The harness has no compactions to wait for. */
+export function rankingFigure(set: ComparisonSet, group: Group): Spread | undefined {
+  const metric = set.open ? P99 : chooseRankingMetric(set);
+  const isPlain = !set.open && measuresHarness(group.subject);
+  return spread(group.rows.map((isPlain ? OPS_PER_SEC : metric).read));
+}
+
+/** Step 2. Returns the reason to exclude a group; undefined if it may be ranked. */
+export function unrankable(group: Group, metric: Metric): string | undefined {
+  if (measuresHarness(group.subject)) return "it measures the harness, not a store";
+  const problem = findGroupProblem(group, metric);
+  if (problem !== undefined) return problem.reason;
+  if (group.rows.every((row) => metric.read(row) !== undefined)) return undefined;
+  return metric.kind === "latency" ? "no latencies recorded" : "not measured";
+}
+
+/** Step 4, for those of the groups that may be ranked by the metric. */
+export function rankGroups(
+  groups: readonly Group[],
+  metric: Metric,
+  errorRate = DEFAULT_ERROR_RATE,
+): Ranking<Group> {
+  const usable = groups.filter((group) => unrankable(group, metric) === undefined);
+  const samples = new Map(usable.map((group) => [group, readSamples(group.rows, metric)]));
+  return rank(samples, { better: metric.better ?? "higher", errorRate });
+}
+
+/** Ranks the groups of one comparison set, or says why it cannot. */
+export function setVerdict(set: ComparisonSet): SetVerdict {
+  const metric = chooseRankingMetric(set);
+  const unranked = { set, metric, places: [], compare: () => undefined };
+  // What survived matters then, and how fast the rest was does not.
+  const survival = survivalText(set);
+  if (survival !== undefined) return { ...unranked, text: survival, notRanked: "" };
+  const kept: Group[] = [];
+  const excluded: string[] = [];
+  for (const group of set.groups) {
+    const reason = unrankable(group, metric);
+    if (reason === undefined) kept.push(group);
+    else excluded.push(`${group.subject.name} (${reason})`);
+  }
+  const notRanked = excluded.length === 0 ? "" : ` Not ranked: ${excluded.join(", ")}.`;
+  const obstacle = rankingObstacle(kept);
+  if (obstacle !== undefined) return { ...unranked, text: `${obstacle}${notRanked}`, notRanked };
+  const ranking = rankGroups(kept, metric);
+  const places = ranking.places.map((place) => {
+    return place.map((group) => ({ group, figure: spread(group.rows.map(metric.read))! }));
+  });
+  const compare = (a: Group, b: Group) => {
+    return kept.includes(a) && kept.includes(b) ? ranking.compare(a, b) : undefined;
+  };
+  const ranked = { metric, places, compare };
+  const text = `${describeRanking(ranked)}${listAssumptions([ranked])}${notRanked}`;
+  return { set, ...ranked, text, notRanked };
+}
+
+/** Returns the groups that may be the best. A single one is better than all others. */
+export function listContenders({ places: [first = []], compare }: SetVerdict): Group[] {
+  const groups = first.map(({ group }) => group);
+  const isBehind = (a: Group, b: Group) => a !== b && compare(a, b)!.verdict === "worse";
+  const unbeaten = groups.filter((group) => !groups.some((other) => isBehind(group, other)));
+  // The only unbeaten group has no lead if it is inconclusive against one that another has beaten.
+  return unbeaten.length > 1 ? unbeaten : groups.filter((group) => !isBehind(group, groups[0]!));
+}
+
+/** The summary at the top of the report, over all sets. */
+export function overallVerdict(verdicts: readonly SetVerdict[]): string {
+  if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
+  if (verdicts.length === 1) return verdicts[0]!.text;
+  const survived = verdicts.filter(({ set }) => survivalText(set) !== undefined);
+  if (survived.length === verdicts.length) {
+    return survived.map(({ set, text }) => `${set.title}: ${text}`).join(" ");
+  }
+  const ranked = verdicts.filter((verdict) => verdict.places.length > 0);
+  if (ranked.length === 0) return noRanking(verdicts);
+  const unranked = verdicts.length - ranked.length;
+  const rest = unranked === 0 ? "" : ` ${unranked} more could not be ranked.`;
+  return `${describeLeaders(ranked)}${listAssumptions(ranked)}${rest}`;
+}
+
+/**
+ * Among ten comparisons of equal stores, one false lead is no surprise. So k leads in m comparisons
+ * count only if they hold at k / m of the error rate (Benjamini and Hochberg, 1995).
+ */
+function confirmLeads(led: readonly SetVerdict[], comparisons: number): readonly SetVerdict[] {
+  const errorRate = DEFAULT_ERROR_RATE * (led.length / comparisons);
+  const confirmed = led.filter(({ places, metric }) => {
+    const groups = places.flat().map(({ group }) => group);
+    return rankGroups(groups, metric, errorRate).places[0]!.length === 1;
+  });
+  return confirmed.length === led.length ? led : confirmLeads(confirmed, comparisons);
+}
+
+/** Names who led where, the most frequent first, and then the sets without a leader. */
+function describeLeaders(ranked: readonly SetVerdict[]): string {
+  const listTitles = (some: readonly SetVerdict[]) => some.map(({ set }) => set.title).join(", ");
+  const tied = ranked.filter(({ places }) => places[0]!.length > 1);
+  const apparent = ranked.filter((verdict) => !tied.includes(verdict));
+  const led = confirmLeads(apparent, ranked.length);
+  const doubtful = apparent.filter((verdict) => !led.includes(verdict));
+  const leaders = [...Map.groupBy(led, ({ places }) => places[0]![0]!.group.subject.name)];
+  leaders.sort((a, b) => b[1].length - a[1].length);
+  const count = ranked.length;
+  const all = count === 2 ? "both" : `all ${count}`;
+  const of = count === 1 ? "the one ranked comparison" : `${all} ranked comparisons`;
+  if (leaders.length === 1 && tied.length === 0) {
+    return `${leaders[0]![0]} led in ${of}: ${listTitles(led)}.`;
+  }
+  const findOpen = (verdict: SetVerdict) => findInconclusive(compareWithFirst(verdict));
+  const open = tied.filter((verdict) => findOpen(verdict).length > 0);
+  const equivalent = tied.filter((verdict) => !open.includes(verdict));
+  const needed = open.length === 0 ? "" : `; ${describeRunsOfSets(open, findOpen)}`;
+  if (open.length === count) return `No store led: the result is inconclusive in ${of}${needed}.`;
+  if (equivalent.length === count) return `No store led: the best are ${EQUIVALENT} in ${of}.`;
+  const parts = leaders.map(([name, sets], i) => {
+    return `${name} ${i === 0 ? "led " : ""}in ${sets.length} (${listTitles(sets)})`;
+  });
+  if (equivalent.length > 0) {
+    parts.push(`the best are ${EQUIVALENT} in ${equivalent.length} (${listTitles(equivalent)})`);
+  }
+  if (open.length > 0) {
+    parts.push(`the result is inconclusive in ${open.length} (${listTitles(open)})`);
+  }
+  if (doubtful.length > 0) {
+    const chance = `chance can explain the lead in ${doubtful.length} (${listTitles(doubtful)})`;
+    parts.splice(leaders.length, 0, chance);
+  }
+  const none = leaders.length === 0 ? "No store led. " : "";
+  return `${none}Of ${count} ranked comparisons, ${parts.join("; ")}${needed}.`;
+}
+
+/** Names the set that is cheapest to decide, which the most expensive one would hide. */
+function describeRunsOfSets(
+  open: readonly SetVerdict[],
+  findOpen: (verdict: SetVerdict) => readonly Comparison[],
+): string {
+  const count = (verdict: SetVerdict) => {
+    return Math.max(...findOpen(verdict).map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded));
+  };
+  const sorted = open.toSorted((a, b) => count(a) - count(b));
+  const [fewest, most] = [count(sorted[0]!), count(sorted.at(-1)!)];
+  const ofFirst = describeRunsNeeded(findOpen(sorted[0]!));
+  if (fewest === most) return ofFirst;
+  const ofAll = most < RUNS_NEEDED_MAX ? `about ${most}` : `${most} or more`;
+  return `${ofFirst} ${sorted[0]!.set.title}, and ${ofAll} all of them`;
+}
+
+function noRanking(verdicts: readonly SetVerdict[]): string {
+  const groups = verdicts.flatMap((verdict) => verdict.set.groups);
+  const runs = Math.max(...groups.map((group) => group.rows.length));
+  if (new Set(groups.map((group) => group.subject.name)).size === 1) {
+    const name = groups[0]!.subject.name;
+    return `Figures of ${name}, ${runsText(runs)} of each benchmark; nothing to rank it against.`;
+  }
+  if (runs < RANKING_RUNS_MIN) return tooFewRuns(runs, isVirtual(groups));
+  return "Figures without a ranking; each section below says why.";
+}
+
+function rankingObstacle(kept: readonly Group[]): string | undefined {
+  if (kept.length === 0) return "No store here can be ranked.";
+  const runs = kept.map(({ rows }) => rows.length);
+  const fewest = Math.min(...runs);
+  if (kept.length === 1) {
+    return `Only ${kept[0]!.subject.name} (${runsText(fewest)}): nothing to rank it against.`;
+  }
+  const recorded = kept.filter(({ rows }) => rows[0]!.latencyNs !== undefined).length;
+  if (recorded > 0 && recorded < kept.length) {
+    return "No ranking: latencies were recorded for some stores only, and recording costs time.";
+  }
+  if (fewest >= RANKING_RUNS_MIN) return undefined;
+  if (fewest === Math.max(...runs)) return tooFewRuns(fewest, isVirtual(kept));
+  const short = kept.filter(({ rows }) => rows.length < RANKING_RUNS_MIN);
+  const names = short.map(({ subject, rows }) => `${subject.name} ${runsText(rows.length)}`);
+  const found = names.join(", ");
+  return `No ranking: it needs ${RANKING_RUNS_MIN} runs of each, and there are of ${found}.`;
+}
+
+/** Whether all runs were in virtual time, which has no load of a machine. */
+export function isVirtual(groups: readonly Group[]): boolean {
+  return groups.every(({ rows }) => rows.every(({ target }) => target === "sim"));
+}
+
+function tooFewRuns(runs: number, areVirtual: boolean): string {
+  const one = areVirtual
+    ? "in virtual time another seed gives other values"
+    : "one run does not show how far runs differ";
+  const why = runs === 1 ? one : `${runs} runs say too little about how far runs differ`;
+  const remedy = `A ranking needs ${RANKING_RUNS_MIN} runs of each.`;
+  return `Figures from ${runsText(runs)} of each, and no ranking: ${why}. ${remedy}`;
+}
+
+function runsText(runs: number): string {
+  return runs === 1 ? "1 run" : `${runs} runs`;
+}
+
+// The sentences of a ranking
+
+type Ranked = Pick<SetVerdict, "metric" | "places" | "compare">;
+
+interface Pair extends Comparison {
+  readonly a: string;
+  readonly b: string;
+}
+
+/** Compares each group of a place with each one after it. */
+function comparePairs({ compare }: Ranked, place: Place): Pair[] {
+  return place.flatMap(({ group: a }, i) => {
+    return place.slice(i + 1).map(({ group: b }) => {
+      return { ...compare(a, b)!, a: a.subject.name, b: b.subject.name };
+    });
+  });
+}
+
+/** Returns the comparisons that decide whether the first group leads. */
+function compareWithFirst(ranked: Ranked): Pair[] {
+  const best = ranked.places[0]!;
+  return comparePairs(ranked, best).slice(0, best.length - 1);
+}
+
+function findInconclusive(pairs: readonly Pair[]): Pair[] {
+  return pairs.filter(({ verdict }) => verdict === "inconclusive");
+}
+
+function describeRanking(ranked: Ranked): string {
+  const { metric, places, compare } = ranked;
+  const format = (value: number) => {
+    return metric === P99 ? formatNanoseconds(value) : `${formatRate(value)} ops/s`;
+  };
+  const list = (place: Place) => {
+    const each = place.map(({ group, figure }) => {
+      return `${group.subject.name} at ${format(figure.median)}`;
+    });
+    return each.join(", ");
+  };
+  const [best, ...others] = places as [Place, ...Place[]];
+  const rest = others.map((place) => `${list(place)}${describeSharedPlace(ranked, place)}`);
+  const then = rest.length === 0 ? "" : ` Then ${rest.join("; then ")}.`;
+  const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
+  if (best.length > 1) {
+    const by = metric === P99 ? " by p99 response time" : settled;
+    return `No leader${by}: ${list(best)}. ${describeTie(ranked)}${then}`;
+  }
+  const [{ group: leader, figure }] = best as [RankedGroup];
+  const second = others[0]![0]!.group;
+  const [first, next] = [leader.subject.name, second.subject.name];
+  const value = format(figure.median);
+  if (metric === P99) {
+    const longer = describeRatio(compare(second, leader)!, "as long");
+    return `${first} had the lowest p99 response time: ${value}; ${next} took ${longer}.${then}`;
+  }
+  const lead = describeRatio(compare(leader, second)!, next);
+  return `${first} was fastest${settled}: ${value}, ${lead}.${then}`;
+}
+
+function describeSharedPlace(ranked: Ranked, place: Place): string {
+  if (place.length === 1) return "";
+  const pairs = comparePairs(ranked, place);
+  const open = findInconclusive(pairs);
+  if (open.length > 0) return ` (their order is inconclusive; ${describeRunsNeeded(open)})`;
+  const areAll = pairs.every(({ verdict }) => verdict === "equivalent");
+  return areAll ? `, which are ${EQUIVALENT}` : `, of which neighbours are ${EQUIVALENT}`;
+}
+
+/** A longer list of the decided pairs of a shared first place would hide the verdict. */
+const DECIDED_PAIRS_MAX = 6;
+
+/** Says how the first group compares with its rivals, and which pairs are decided all the same. */
+function describeTie(ranked: Ranked): string {
+  const ofFirst = compareWithFirst(ranked);
+  const sentences = (["equivalent", "inconclusive"] as const).flatMap((verdict) => {
+    const pairs = ofFirst.filter((pair) => pair.verdict === verdict);
+    if (pairs.length === 0) return [];
+    const [{ a, b }] = pairs as [Pair];
+    const rivals = listOf(pairs.map((pair) => pair.b));
+    const ratio = describeRatio(pairs[0]!, b);
+    if (verdict === "equivalent") return [`${a} is ${EQUIVALENT} to ${rivals}: ${ratio}.`];
+    return [`${a} against ${rivals} is inconclusive: ${ratio}; ${describeRunsNeeded(pairs)}.`];
+  });
+  const decided = comparePairs(ranked, ranked.places[0]!).flatMap(({ verdict, a, b }) => {
+    if (verdict === "better") return [{ winner: a, loser: b }];
+    return verdict === "worse" ? [{ winner: b, loser: a }] : [];
+  });
+  if (decided.length > 0 && decided.length <= DECIDED_PAIRS_MAX) {
+    const wins = [...Map.groupBy(decided, ({ winner }) => winner)].map(([winner, pairs]) => {
+      return `${winner} is ahead of ${listOf(pairs.map(({ loser }) => loser))}`;
+    });
+    sentences.push(`Decided: ${wins.join("; ")}.`);
+  }
+  return sentences.join(" ");
+}
+
+/** Returns sentences, each after a space, about what the intervals of rankings do not cover. */
+export function listAssumptions(rankings: readonly Ranked[]): string {
+  const all = rankings.map(({ metric, places }) => {
+    return { metric, groups: places.flat().map(({ group }) => group) };
+  });
+  const lacksCompactions = all.some(({ metric, groups }) => {
+    return metric === OPS_PER_SEC && groups.some(({ rows }) => rows.some((row) => row.settled));
+  });
+  const spansResults = all.some(({ groups }) => {
+    return new Set(groups.map(({ subject }) => subject.resultIndex)).size > 1;
+  });
+  return [
+    lacksCompactions ? " Pending compactions are not counted: not all stores report them." : "",
+    spansResults ? ` ${NOT_INTERLEAVED}` : "",
+  ].join("");
+}
+
+export const NOT_INTERLEAVED =
+  "Runs of different results were not interleaved, so a difference may be the machine's.";

@@ -1,0 +1,115 @@
+// The charts of a report as files for papers, drawn by the script of the page on a canvas that
+// writes SVG and PDF.
+//
+//  1. A chart is laid out for a width in pixels, of which a millimetre has four: in a column of
+//     85 mm its letters then have 8.5 points.
+//  2. The file has this width in millimetres, and its text stays text.
+
+import { Chart, Interaction, registerables } from "chart.js";
+import * as helpers from "chart.js/helpers";
+import { ReportError } from "../model/document.ts";
+import { lanesHeight } from "../page/chart-figure.ts";
+import type { ChartSpec, ChartTheme } from "../page/chart-spec.ts";
+import { chartTheme } from "../page/page.ts";
+
+export interface DrawnChart {
+  readonly svg: Buffer;
+  readonly pdf: Buffer;
+}
+
+/** What is used of `page/client/drawing.ts`, which is compiled for browsers. */
+interface Drawing {
+  liveOf(spec: ChartSpec): { readonly chosen: number[] };
+  configOf(live: object, themeNow: () => ChartTheme): ConstructorParameters<typeof Chart>[1];
+}
+
+const PX_PER_MM = 4;
+const POINTS_PER_MM = 72 / 25.4;
+const HEIGHT_SHARE = 0.7;
+const BAR_PX = 30;
+const BARS_FRAME_PX = 60;
+
+/**
+ * Rejects with ReportError REPORT_PACKAGE if the package that draws is not installed.
+ *
+ * @param options by the index of a chart, the options that are chosen in it
+ */
+export async function drawCharts(
+  specs: readonly ChartSpec[],
+  options: readonly (readonly number[])[],
+  widthMm: number,
+): Promise<DrawnChart[]> {
+  const { createCanvas, PDFDocument, SvgExportFlag } = await loadCanvas();
+  const drawing = await loadDrawing();
+  const theme = chartTheme("light");
+  const width = widthMm * PX_PER_MM;
+  const scale = POINTS_PER_MM / PX_PER_MM;
+  return specs.map((spec, index) => {
+    const height = heightOf(spec, width);
+    const draw = (context: object) => {
+      const live = drawing.liveOf(inGrey(spec));
+      live.chosen.splice(0, live.chosen.length, ...options[index]!);
+      const config = drawing.configOf(live, () => theme);
+      const fixed = { responsive: false, devicePixelRatio: 1, events: [] };
+      const surface = { width, height, style: {}, getContext: () => context };
+      Object.defineProperty(context, "canvas", { value: surface });
+      const all = { ...config, options: { ...config.options, ...fixed } };
+      new Chart(surface as never, all as typeof config);
+    };
+    const svg = createCanvas(width, height, SvgExportFlag.NoPrettyXML);
+    draw(svg.getContext("2d"));
+    const document = new PDFDocument({ title: spec.title });
+    const page = document.beginPage(width * scale, height * scale);
+    page.scale(scale, scale);
+    // Chart.js would undo the scale.
+    draw(Object.assign(page, { setTransform: () => {}, resetTransform: () => {} }));
+    document.endPage();
+    return {
+      svg: inMillimetres(svg.getContent(), [width, height], spec.id),
+      pdf: document.close(),
+    };
+  });
+}
+
+function heightOf(spec: ChartSpec, width: number): number {
+  if (spec.kind === "bars") return BARS_FRAME_PX + BAR_PX * spec.bars.length;
+  const isPlain = spec.kind === "heat" || spec.kind === "compare";
+  return Math.round(width * HEIGHT_SHARE) + (isPlain ? 0 : lanesHeight(spec));
+}
+
+const DASHES = ["solid", "dashed", "dotted", "dash-dotted"] as const;
+
+/** Lines that differ in colour alone get dashes of their own, as paper may be grey. */
+function inGrey(spec: ChartSpec): ChartSpec {
+  if (!("series" in spec) || spec.series.some(({ dash }) => dash !== "solid")) return spec;
+  const slots = [...new Set(spec.series.map(({ slot }) => slot))];
+  const series = spec.series.map((line) => {
+    return { ...line, dash: DASHES[slots.indexOf(line.slot) % DASHES.length]! };
+  });
+  return { ...spec, series };
+}
+
+async function loadCanvas() {
+  try {
+    return await import("@napi-rs/canvas");
+  } catch (cause) {
+    const cure = "npm install @napi-rs/canvas";
+    const message = `charts are drawn by the package @napi-rs/canvas, which does not load: ${cure}`;
+    throw new ReportError("REPORT_PACKAGE", message, undefined, cause);
+  }
+}
+
+async function loadDrawing(): Promise<Drawing> {
+  Chart.register(...registerables);
+  // The script finds the library where the page has it.
+  Object.assign(globalThis, { Chart: Object.assign(Chart, { helpers, Interaction }) });
+  return import(new URL("../page/client/drawing.ts", import.meta.url).href);
+}
+
+/** @param id makes names unique on a page that has several charts */
+function inMillimetres(svg: Buffer, sizes: readonly number[], id: string): Buffer {
+  const [width, height] = sizes.map((px) => `${Number((px / PX_PER_MM).toFixed(2))}mm`);
+  const frame = `width="${width}" height="${height}" viewBox="0 0 ${sizes.join(" ")}"`;
+  const text = svg.toString().replace(/width="[\d.]+" height="[\d.]+"/, frame);
+  return Buffer.from(text.replace(/(?<= id="|url\(#)/g, `${id}-`));
+}

@@ -1,0 +1,81 @@
+// What a choice says of other amounts of data than the one that was measured.
+
+import type { Choice, Scale } from "../model/choice.ts";
+import { ABSENT, formatBytes, formatDuration } from "./format.ts";
+
+/** Marks an answer that was measured with less data than was asked for. */
+export function scaleText({ asked, measured }: Scale): string {
+  const sizes = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
+    return `${formatBytes(dataBytes)} of data and ${formatBytes(memoryBytes)} of memory`;
+  };
+  return `Scaled down: measured with ${sizes(measured)}, in the ratio of ${sizes(asked)}.`;
+}
+
+export const GIB = 2 ** 30;
+
+export const GROWTH_METRICS = [
+  { name: "peakMemoryBytes", title: "Memory", format: formatBytes },
+  { name: "diskBytes", title: "Size on disk", format: formatBytes },
+  { name: "reopenMs", title: "Time to open", format: formatDuration },
+] as const;
+
+interface GrowthTable {
+  /** The titles first. */
+  readonly cells: readonly (readonly string[])[];
+  readonly note: string;
+}
+
+function usedCache({ cacheBytes, dataBytes }: Scale["asked"]): number {
+  return Math.min(cacheBytes, dataBytes);
+}
+
+const NOT_MEASURABLE = "not measurable";
+
+type Format = (value: number) => string;
+
+function formatRange(range: readonly number[], format: Format): string {
+  return [...new Set(range.map((end) => format(end)))].join(" to ");
+}
+
+/** @param range absent in results of earlier releases */
+function formatSlope(
+  slope: number,
+  range: readonly [number, number] | undefined,
+  format: Format,
+): string {
+  if (range === undefined) return slope > 0 ? `about +${format(slope)}` : NOT_MEASURABLE;
+  const [low, high] = range;
+  if (low > 0) return formatRange(range, (end) => `+${format(end)}`);
+  return high > 0 ? `${NOT_MEASURABLE} (up to +${format(high)})` : NOT_MEASURABLE;
+}
+
+/** What each GiB more adds; of a scaled answer, the figures at the size that was asked for. */
+export function growthTable({ growth, scale, rows }: Choice): GrowthTable | undefined {
+  if (growth === undefined) return undefined;
+  const { fromDataBytes, toDataBytes } = growth;
+  const moreBytes = scale === undefined ? GIB : scale.asked.dataBytes - toDataBytes;
+  const lines = growth.rows.map(({ engine, perGiB, rangePerGiB }) => {
+    const row = scale && rows.find((each) => each.engine === engine);
+    const cells = GROWTH_METRICS.map(({ name, format }) => {
+      const slope = perGiB[name];
+      if (slope === undefined) return ABSENT;
+      const range = rangePerGiB?.[name];
+      if (scale === undefined) return formatSlope(slope, range, format);
+      const moreCache = usedCache(scale.asked) - usedCache(scale.measured);
+      const measured = (row?.[name] ?? 0) + (name === "peakMemoryBytes" ? moreCache : 0);
+      const project = (each: number) => format(measured + (Math.max(0, each) * moreBytes) / GIB);
+      if ((range?.[1] ?? slope) <= 0) return NOT_MEASURABLE;
+      return range === undefined ? `about ${project(slope)}` : formatRange(range, project);
+    });
+    return [engine, ...cells];
+  });
+  const title = scale ? `Projected to ${formatBytes(scale.asked.dataBytes)}` : "Each GiB more";
+  const sizes = `${formatBytes(fromDataBytes)} and ${formatBytes(toDataBytes)}`;
+  const cache = scale === undefined ? "" : " The larger cache is added to the memory.";
+  const hasRanges = growth.rows.some(({ rangePerGiB }) => rangePerGiB !== undefined);
+  const ranges = hasRanges ? " Ranges have 95 % confidence, by the spread between starts." : "";
+  return {
+    cells: [[title, ...GROWTH_METRICS.map((each) => each.title)], ...lines],
+    note: `Rough: a straight line through ${sizes} of data, with the same cache.${cache}${ranges}`,
+  };
+}

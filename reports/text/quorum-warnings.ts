@@ -1,0 +1,101 @@
+// Reasons to doubt the measured staleness of a cluster. The terminal, JSON and the report all take
+// them from here.
+
+import { overlapOf } from "../analysis/acknowledgements.ts";
+import type { Row, Staleness } from "../model/result.ts";
+import { formatCount, formatDigits, formatDuration } from "./format.ts";
+
+/** A shorter run over a slow link mostly measures its own start, when no write is in transit. */
+export const ROUND_TRIPS_MIN = 10;
+
+/** The model is approximate, and reads of the same write are not independent samples. */
+const PREDICTION_TOLERANCE = 1.25;
+
+export interface NamedRow {
+  /** The name of the row's setting, such as `R=1 W=1`. */
+  readonly name: string;
+  readonly row: Row;
+}
+
+/** Returns whether the prediction is well outside the 95 % interval of the measured share. */
+export function isFarFromPrediction({
+  interval: [low, high],
+  predicted,
+}: Pick<Staleness, "interval" | "predicted">): boolean {
+  if (predicted === undefined) return false;
+  const { staleFraction } = predicted;
+  return staleFraction > high * PREDICTION_TOLERANCE || staleFraction < low / PREDICTION_TOLERANCE;
+}
+
+/** Returns whether the run spanned too few round trips between its distant replicas. */
+export function isTooShort({ elapsedNs, staleness }: Row): boolean {
+  return elapsedNs / 1e6 < ROUND_TRIPS_MIN * 2 * (staleness?.oneWayMs ?? 0);
+}
+
+/** Returns the warnings for the runs of clusters, each once, those about the layout first. */
+export function listQuorumWarnings(runs: readonly NamedRow[]): string[] {
+  const judged = runs.filter(({ row }) => row.cluster !== undefined && row.staleness !== undefined);
+  const warnings = [
+    ...judged.flatMap(({ row }) => [warnOfZeroDistance(row), warnOfMissingClients(row)]),
+    ...judged.map(warnOfPrediction),
+    warnOfShortRuns(judged),
+    describePacedRuns(judged),
+  ];
+  return [...new Set(warnings.filter((warning) => warning !== undefined))];
+}
+
+function warnOfZeroDistance({ cluster, target }: Row): string | undefined {
+  // The data centres of a running cluster have distances of their own.
+  if (target !== "sim" && target !== "processes") return undefined;
+  if (cluster!.centres === undefined || cluster!.wanMs !== undefined) return undefined;
+  const fix =
+    target === "sim"
+      ? "Set the one-way latency with --wan, such as --wan 40ms (cluster.wan in an experiment)."
+      : "Only virtual time can delay messages: use --target sim with --wan.";
+  return `The data centres are 0 ms apart, so latency and staleness are too low. ${fix}`;
+}
+
+function warnOfMissingClients({ cluster }: Row): string | undefined {
+  const empty = Object.entries(cluster!.clients ?? {}).filter(([, clients]) => clients === 0);
+  if (empty.length === 0) return undefined;
+  const names = empty.map(([dc]) => dc).join(", ");
+  return `No client is in ${names}, so reads there were not measured. Use more --clients.`;
+}
+
+function warnOfPrediction({ name, row }: NamedRow): string | undefined {
+  const staleness = row.staleness!;
+  if (!isFarFromPrediction(staleness)) return undefined;
+  const measured = formatDigits((100 * staleness.staleReads) / staleness.reads);
+  const predicted = formatDigits(100 * staleness.predicted!.staleFraction);
+  return (
+    `For ${name} the measurement is far from the prediction: ${measured} % of the reads were ` +
+    `stale, and ${predicted} % were predicted. The higher share counts.`
+  );
+}
+
+function warnOfShortRuns(runs: readonly NamedRow[]): string | undefined {
+  const short = runs.filter(({ row }) => {
+    return isTooShort(row) && row.staleness!.pacedRun === undefined && overlapOf(row) !== "yes";
+  });
+  if (short.length === 0) return undefined;
+  const names = [...new Set(short.map(({ name }) => name))].join(", ");
+  return (
+    `The runs of ${names} lasted fewer than ${ROUND_TRIPS_MIN} round trips between distant ` +
+    "replicas, so their staleness is too low. Add load.thinkTime, or more workload.operations."
+  );
+}
+
+function describePacedRuns(runs: readonly NamedRow[]): string | undefined {
+  const paced = runs.filter(({ row }) => row.staleness!.pacedRun !== undefined);
+  if (paced.length === 0) return undefined;
+  const pauses = paced.map(({ row }) => formatDuration(row.staleness!.pacedRun!.thinkMs));
+  const clients = paced.map(({ row }) => formatCount(row.staleness!.pacedRun!.clients));
+  const either = (values: string[]) => [...new Set(values)].join(" or ");
+  const limit = paced.some(({ row }) => isTooShort(row))
+    ? " A long run at full speed may have a higher share of stale reads."
+    : "";
+  return (
+    `To span ${ROUND_TRIPS_MIN} round trips, staleness was also measured with ${either(clients)} ` +
+    `clients that pause ${either(pauses)} between operations. The worse result counts.${limit}`
+  );
+}

@@ -1,0 +1,272 @@
+// Warnings about the results, in words: reasons to doubt the figures of a report.
+
+import { faultText, whyPartial } from "../analysis/groups.ts";
+import { isShort } from "../analysis/latencies.ts";
+import { OPS_PER_SEC } from "../analysis/metrics.ts";
+import { findRowProblems } from "../analysis/validity.ts";
+import type { Result, Row } from "../model/result.ts";
+import { formatCount, formatNanoseconds } from "./format.ts";
+import { oneLine } from "./plain-text.ts";
+import { runNames } from "./run-names.ts";
+
+type RowName = ReturnType<typeof runNames>;
+
+/** Warnings of the whole report, the most severe first; each is a sentence or two of plain text. */
+export function reportWarnings(results: readonly Result[], labels: readonly string[]): string[] {
+  const warnings = new Set<string>();
+  const add = (list: readonly string[]) => {
+    for (const text of list) warnings.add(text);
+  };
+  const about = (index: number) => (results.length > 1 ? `${labels[index]}: ` : "");
+  const names = results.map(runNames);
+  results.forEach((result, i) => {
+    add(partialWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(failureWarnings(result, names[i]!).map((text) => about(i) + text));
+  });
+  results.forEach((result, i) => {
+    add(invalidWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(incomparableWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(lateFaultWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(bottleneckWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(errorWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(shortWarnings(result).map((text) => about(i) + text));
+    add(unsteadyWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(policyWarnings(result).map((text) => about(i) + text));
+    add(durabilityWarnings(result).map((text) => about(i) + text));
+    add(traceNotes(result).map((text) => about(i) + text));
+  });
+  add(differenceWarnings(results));
+  add(logMappingWarnings(results));
+  add(clusterNotes(results));
+  results.forEach((result, i) => {
+    for (const { engine, reason } of result.skipped) {
+      add([`${about(i)}${engine} was left out: ${reason}`]);
+    }
+    add(result.environment.warnings.map((text) => about(i) + text));
+  });
+  return [...warnings];
+}
+
+/** How a trace was interpreted decides what was measured, so it stands beside the tables. */
+function traceNotes({ rows }: Result): string[] {
+  return rows.flatMap(({ notes }) => notes.filter((note) => note.startsWith("trace: ")));
+}
+
+function partialWarnings(result: Result, rowName: RowName): string[] {
+  const partial = result.rows.filter((row) => row.partial);
+  const rows = partial.filter((row) => row.lostAgents === undefined);
+  const losses = partial.flatMap((row) => {
+    const { lostAgents, generators = [], cores } = row;
+    if (lostAgents === undefined) return [];
+    const rest = `The figures are those of ${generators.length} of ${cores} load generators.`;
+    return [`Partial result: ${rowName(row)}: ${whyPartial(row)}. ${rest}`];
+  });
+  if (rows.length === 0 && (losses.length > 0 || !result.partial)) return losses;
+  const which = rows.length === 0 ? "" : ` Interrupted: ${rows.map(rowName).join(", ")}.`;
+  return [`Partial result: the run was stopped before its end.${which}`, ...losses];
+}
+
+/** One warning per reason, since a hundred runs may fail for the same one. */
+function failureWarnings(result: Result, rowName: RowName): string[] {
+  const byReason = new Map<string, string[]>();
+  for (const row of result.rows) {
+    if (row.failure === undefined) continue;
+    byReason.set(row.failure, [...(byReason.get(row.failure) ?? []), rowName(row)]);
+  }
+  return [...byReason].map(
+    ([reason, names]) => `Failed, and in no comparison: ${names.join(", ")}: ${reason}`,
+  );
+}
+
+/** One warning per remark, with the stores that it applies to. */
+function durabilityWarnings(result: Result): string[] {
+  const byNote = new Map<string, Set<string>>();
+  for (const { durabilityNote, engine } of result.rows) {
+    if (durabilityNote === undefined) continue;
+    byNote.set(durabilityNote, (byNote.get(durabilityNote) ?? new Set()).add(engine));
+  }
+  return [...byNote].map(([note, engines]) => `${[...engines].join(", ")}: ${note}`);
+}
+
+function invalidWarnings(result: Result, rowName: RowName): string[] {
+  return result.rows.flatMap((row) => {
+    if (row.loop.kind !== "open" || !row.loop.invalid) return [];
+    const late = row.loop.latenessNs;
+    const lateness =
+      late === undefined ? "" : ` It was ${formatNanoseconds(late.p99)} late at p99.`;
+    const reason = row.loop.invalidReason ?? "the load generator was the bottleneck";
+    return [`Invalid: ${rowName(row)}: ${reason}. The figures are not the store's.${lateness}`];
+  });
+}
+
+function incomparableWarnings(result: Result, rowName: RowName): string[] {
+  return result.rows.flatMap((row) => {
+    const problem = findRowProblems(row, OPS_PER_SEC).find(({ kind }) => kind === "not comparable");
+    if (problem === undefined) return [];
+    return [`Not comparable: ${rowName(row)}: ${problem.reason.replace(`${problem.kind}: `, "")}.`];
+  });
+}
+
+/** Says it for each generator of a run, as "2 of 2". */
+function bottleneckWarnings(result: Result, rowName: RowName): string[] {
+  const each = result.rows.flatMap((row) => {
+    const { generators = [] } = row;
+    const limiting = generators.filter(({ isBottleneck }) => isBottleneck).length;
+    return limiting === 0 ? [] : [`${rowName(row)} (${limiting} of ${generators.length})`];
+  });
+  if (each.length === 0) return [];
+  const why = "Load generators had no time left, so the store may do more with more cores";
+  return [`${why}: ${each.join(", ")}.`];
+}
+
+/** A fault that never came leaves a run that looks as if the store had survived it. */
+function lateFaultWarnings(result: Result, rowName: RowName): string[] {
+  return result.rows.flatMap((row) => {
+    const last = row.intervals.at(-1);
+    if (last === undefined) return [];
+    const late = (row.faults ?? []).filter(({ atMs }) => atMs > last.startMs + last.durationMs);
+    return late.map((fault) => `${rowName(row)} was over before ${faultText(fault)}.`);
+  });
+}
+
+function errorWarnings(result: Result, rowName: RowName): string[] {
+  const rows = result.rows.filter((row) => row.errors > 0);
+  if (rows.length === 0) return [];
+  const each = rows.map((row) => {
+    const [first] = row.errorSamples ?? [];
+    const why = first === undefined ? "" : `, the first: ${oneLine(first)}`;
+    return `${rowName(row)} (${formatCount(row.errors)}${why})`;
+  });
+  const old = rows.filter(({ succeeded }) => succeeded === undefined).map(rowName);
+  const why = "their throughput and latencies include what failed";
+  return [
+    `Operations failed: ${each.join(", ")}.`,
+    ...(old.length === 0 ? [] : [`Measured by an older ringbench: ${old.join(", ")}; ${why}.`]),
+  ];
+}
+
+function shortWarnings(result: Result): string[] {
+  const rows = result.rows.filter(
+    (row) => isShort(row) && !row.partial && row.failure === undefined && !isSafe(row, result),
+  );
+  if (rows.length === 0) return [];
+  const count = `${rows.length} of ${result.rows.length} runs`;
+  return [`${count} took less than a quarter of a second: too short to be steady.`];
+}
+
+/** Virtual time has no pauses, and a choice says itself what its starts cannot tell. */
+function isSafe(row: Row, { choices = {} }: Result): boolean {
+  return row.target === "sim" || Object.hasOwn(choices, row.benchmark);
+}
+
+const NAMED_MAX = 4;
+
+function unsteadyWarnings(result: Result, rowName: RowName): string[] {
+  const rows = result.rows.filter((row) => row.steady === false && !isSafe(row, result));
+  if (rows.length === 0) return [];
+  const named = rows
+    .slice(0, NAMED_MAX)
+    .map((row) => `${rowName(row)} (${row.unsteady!.join(", ")})`);
+  const more = rows.length > NAMED_MAX ? `, and ${rows.length - NAMED_MAX} more` : "";
+  return [`Still changing when they ended: ${named.join(", ")}${more}. Longer runs may differ.`];
+}
+
+/** With fewer, hardly anything is merged, whatever the policy. */
+const MEMTABLES_MIN = 30;
+
+function policyWarnings({ rows }: Result): string[] {
+  const policyOf = ({ factors }: Row) => factors?.["lsm.compaction"];
+  const written = rows.filter((row) => {
+    return policyOf(row) !== undefined && typeof row.stats.writeAmplification === "number";
+  });
+  const policies = new Set(written.map(policyOf));
+  const memtables = written.map(({ events = [] }) => {
+    const flushes = events.filter(({ kind }) => kind === "flush");
+    return flushes.reduce((sum, { count = 1 }) => sum + count, 0);
+  });
+  const most = Math.max(...memtables);
+  if (policies.size < 2 || most >= MEMTABLES_MIN) return [];
+  return [
+    "Too little was written to compare compaction policies: they differ from about " +
+      `${MEMTABLES_MIN} memtables on, and no run wrote more than ${most}. ` +
+      "Write more, or set a smaller memtableBytes.",
+  ];
+}
+
+/** Explains the limits of figures from clusters. */
+function clusterNotes(results: readonly Result[]): string[] {
+  // Other databases have levels of their own, and their own processes.
+  const isOurs = ({ cluster }: Row) => cluster !== undefined && cluster.reads === undefined;
+  const rows = results.flatMap((result) => result.rows).filter(isOurs);
+  const targets = new Set(rows.map(({ target }) => target ?? "process"));
+  const notes: string[] = [];
+  if (targets.has("process")) {
+    notes.push(
+      "All nodes of a cluster in one process share one thread, and there is no network between " +
+        "them: R and W cost processor time alone, and not the wait for the slowest of several " +
+        "machines.",
+    );
+  }
+  if (targets.has("sim")) {
+    notes.push(
+      "In virtual time the network and the disks are models: latencies follow from these, and " +
+        "say nothing of this machine.",
+    );
+  }
+  return notes;
+}
+
+/** A mapped log can double the rate of small writes, and depends on Node and the file system. */
+function logMappingWarnings(results: readonly Result[]): string[] {
+  const rows = results.flatMap((result) => result.rows);
+  const writing = rows.filter((row) => row.logMapped !== undefined && row.stats.writes !== 0);
+  const alike = Map.groupBy(writing, (row) =>
+    JSON.stringify([row.engine, row.benchmark, row.durability, row.valueBytes, row.concurrency]),
+  );
+  const mixed = [...alike.values()].filter((each) => {
+    return each.some((row) => row.logMapped) && each.some((row) => !row.logMapped);
+  });
+  if (results.length < 2 || mixed.length === 0) return [];
+  const names = [...new Set(mixed.map(([row]) => row!.engine))].join(", ");
+  return [`The log of ${names} was memory-mapped in some runs only, which makes writes faster.`];
+}
+
+/** Conditions that differ between compared results although they should not. */
+function differenceWarnings(results: readonly Result[]): string[] {
+  const differs = (read: (result: Result) => unknown) =>
+    new Set(results.map((result) => JSON.stringify(read(result)) ?? "")).size > 1;
+  const warnings: string[] = [];
+  const hardware: [string, (result: Result) => unknown][] = [
+    ["CPU", (result) => result.environment.cpuModel],
+    ["number of cores", (result) => result.environment.cores],
+    ["memory", (result) => Math.round(result.environment.memoryBytes / 1024 ** 3)],
+    ["platform", (result) => result.environment.platform],
+    ["file system", (result) => result.environment.fileSystem],
+  ];
+  const hard = hardware.filter(([, read]) => differs(read)).map(([name]) => name);
+  if (hard.length > 0) {
+    warnings.push(
+      `The results are of different machines (${hard.join(", ")}): nothing is ranked across them.`,
+    );
+  }
+  if (results.length > 1) {
+    warnings.push(
+      "The results were measured one after the other, not interleaved: what changed on the " +
+        "machine in between looks like a difference of the stores.",
+    );
+  }
+  const software: [string, (result: Result) => unknown][] = [
+    ["Node", (result) => result.environment.node],
+    ["kernel", (result) => result.environment.kernel],
+    ["CPU governor", (result) => result.environment.governor],
+    ["huge pages", (result) => result.environment.hugePages],
+    ["ringbench", (result) => result.environment.ringbench],
+    ["git commit", (result) => result.environment.gitCommit],
+    ["seed", (result) => result.seed],
+  ];
+  const soft = software.filter(([, read]) => differs(read)).map(([name]) => name);
+  if (soft.length > 0) {
+    warnings.push(`The results differ in more than the store: ${soft.join(", ")}.`);
+  }
+  return warnings;
+}

@@ -1,0 +1,112 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { chooseCommand, questionsOf } from "../../../../../bench/cli/commands/choose/flags.ts";
+import { checkDisk, withinDisk } from "../../../../../bench/cli/commands/choose/limits.ts";
+import { processContext } from "../../../../../bench/cli/context.ts";
+import { estimateGrowth } from "../../../../../bench/methods/choose/growth-slopes.ts";
+import { type Choice, choiceSchema } from "../../../../../reports/model/choice.ts";
+import { growthTable } from "../../../../../reports/text/choice-growth.ts";
+import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
+import { newDir } from "../../new-dir.ts";
+import { cli } from "../../run-cli.ts";
+
+const GIB = 2 ** 30;
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** The question of these flags, on a disk with 10 GiB of room. */
+function ask(...words: string[]) {
+  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, bsize: GIB } as fs.StatsFs);
+  vi.spyOn(os, "totalmem").mockReturnValue(16 * GIB);
+  const command = chooseCommand().action(() => {});
+  const flags = command.parse([...words, "--dir", newDir()], { from: "user" }).opts();
+  return questionsOf(processContext([]), flags as never)[0]!;
+}
+
+test("data that the disk has no room for are scaled down with memory, cache and records", () => {
+  const asked = ask("--data", "16GB", "--memory", "8GB,4GB");
+  const { dataBytes, bounds, workload, run, scale } = withinDisk(asked, 2);
+  const share = dataBytes / (16 * GIB);
+  expect(share).toBeCloseTo(0.1, 3);
+  expect(bounds.map(({ memoryBytes }) => memoryBytes / dataBytes)).toEqual([0.5, 0.25]);
+  expect(run.cacheBytes / dataBytes).toBe(0.125);
+  expect(workload.records / asked.workload.records).toBeCloseTo(share, 6);
+  expect(scale).toMatchObject({ asked: { dataBytes: 16 * GIB }, measured: { dataBytes } });
+  expect(withinDisk(ask("--data", "2GB", "--memory", "1GB"), 2).scale).toBeUndefined();
+});
+
+test.each([
+  [[], "add --memory"],
+  [["--memory", "8GB", "--need", "disk < 20 GB"], '"disk < 20 GB"'],
+  [["--memory", "8GB", "--store", "redis"], "leave --store out"],
+])("with %j no smaller store stands for the data", (words, cure) => {
+  const asked = withinDisk(ask("--data", "16GB", ...words), 2);
+  expect(() => checkDisk(asked, 2)).toThrow("--data 2048MB would fit");
+  expect(() => ask("--data", "16GB", "--scale-to", "1GB", ...words)).toThrow(cure);
+});
+
+test("a disk that would fill with candidates is refused with the number that fits", () => {
+  expect(() => checkDisk(ask("--data", "1GB"), 9, true)).toThrow("3 of the profiles would");
+  expect(() => checkDisk(ask("--data", "1GB"), 4, true)).not.toThrow();
+});
+
+/** An engine at one size, from its memory in MiB and its time to open at each start. */
+function sized(dataGiB: number, memoryMiB: readonly number[], reopenMs: readonly number[]) {
+  const dataBytes = dataGiB * GIB;
+  const startRows = memoryMiB.map((each, i) => {
+    const peakMemoryBytes = each * 2 ** 20;
+    return { engine: "e", peakMemoryBytes, diskBytes: 2 * dataBytes, reopenMs: reopenMs[i]! };
+  });
+  return { dataBytes, rows: [startRows[0]!], startRows };
+}
+
+const lineOf = (choice: Choice) => growthTable(choice)!.cells[1]!.join().replaceAll("\u202f", " ");
+
+test("growth is a range of slopes between two sizes, and projects a scaled answer", () => {
+  const whole = sized(3, [2048, 2038, 2058], [90, 90, 90]);
+  const growth = estimateGrowth(sized(1, [1024, 1024, 1024], [100, 100, 100]), whole);
+  expect(growth!.rows[0]!.perGiB).toEqual({
+    peakMemoryBytes: GIB / 2,
+    diskBytes: 2 * GIB,
+    reopenMs: 0,
+  });
+  const choice = { rows: whole.rows, growth } as Choice;
+  // Student's t is 4.30 for three starts: 4.30 x 10 MiB / sqrt(3) over 2 GiB is 12.4 MiB.
+  expect(lineOf(choice)).toBe("e,+500 MiB to +524 MiB,+2.00 GiB,not measurable");
+  const measured = { dataBytes: 3 * GIB, memoryBytes: 4 * GIB, cacheBytes: GIB };
+  const asked = { dataBytes: 9 * GIB, memoryBytes: 12 * GIB, cacheBytes: 3 * GIB };
+  const scaled = { ...choice, scale: { asked, measured } };
+  expect(lineOf(scaled)).toBe("e,6.93 GiB to 7.07 GiB,18.0 GiB,not measurable");
+});
+
+test.each([-7, 0, 7])(
+  "a difference of %d within the spread of starts is not measurable",
+  (more) => {
+    const around = (middle: number) => [middle, middle - 10, middle + 10];
+    const whole = sized(2, around(120 + more), around(50 + more));
+    const growth = estimateGrowth(sized(1, around(120), around(50)), whole);
+    const [, memory, , reopen] = lineOf({ rows: whole.rows, growth } as Choice).split(",");
+    for (const cell of [memory, reopen]) expect(cell).toMatch(/^not measurable \(up to \+\d/);
+  },
+);
+
+test("the growth in a result without ranges is not shown as exact", () => {
+  const rows = [{ engine: "e", perGiB: { peakMemoryBytes: 0, diskBytes: GIB } }];
+  const growth = { fromDataBytes: GIB, toDataBytes: 2 * GIB, rows };
+  expect(lineOf({ growth } as Choice)).toBe("e,not measurable,about +1.00 GiB,–");
+});
+
+test("a second, smaller store shows that the files grow as the data do", async () => {
+  const dir = newDir();
+  repeatFirstStarts();
+  const words = ["--reads", "100%", "--data", "4MB", "--seconds", "1", "--engines", "hashlog"];
+  const places = ["--dir", path.join(dir, "data"), "--out", dir];
+  const run = await cli("choose", ...words, "--growth", "on", ...places, "--json");
+  const { growth } = choiceSchema.parse(JSON.parse(run.out));
+  expect(growth!.toDataBytes / growth!.fromDataBytes).toBeCloseTo(4, 1);
+  expect(growth!.rows[0]!.perGiB.diskBytes! / GIB).toBeCloseTo(1.1, 0);
+  expect(growth!.rows[0]!.rangePerGiB!.diskBytes![0]).toBeGreaterThan(0);
+  expect(fs.readFileSync(path.join(dir, "report.html"), "utf8")).toContain("Each GiB more");
+});

@@ -1,0 +1,108 @@
+import fs from "node:fs";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { parse } from "yaml";
+import { parseVariant } from "../../../../../bench/spec/engine-list.ts";
+import { parseResult } from "../../../../../reports/model/result.ts";
+import { changedEngine } from "../../../../support/changed-engine.ts";
+import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
+import { newDir } from "../../new-dir.ts";
+import { cli } from "../../run-cli.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const SMALL = ["--reads", "100%", "--data", "100kB", "--seconds", "1"];
+
+/** Each get waits for 2 ms, hundreds of times its own cost, unless `slow` is false. */
+function slowEngine(dir: string): string {
+  return changedEngine(
+    dir,
+    "slow",
+    `{
+      profiles: () => [
+        { name: "quick", why: "no waiting", settings: { slow: false } },
+        { name: "wrong", why: "a slip", settings: { nonsense: 1 } },
+      ],
+      open: async ({ settings: { slow = true, ...settings }, ...options }) => {
+        const engine = await memoryModule.open({ ...options, settings });
+        const [get, cell] = [engine.get.bind(engine), new Int32Array(new SharedArrayBuffer(4))];
+        if (slow) engine.get = (key) => (Atomics.wait(cell, 0, 0, 2), get(key));
+        return engine;
+      },
+    }`,
+  );
+}
+
+test("a bad default is found; the answer has flags, a report, and a file that runs", async () => {
+  const dir = newDir();
+  const [engine, out, keep] = [slowEngine(dir), path.join(dir, "out"), path.join(dir, "keep")];
+  repeatFirstStarts();
+  const words = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
+  const run = await cli("choose", ...SMALL, ...words);
+  // The stores of the proof are not among those that stay.
+  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("keeps 2 stores") });
+  expect(run.err).toMatch(/2 profiles, and a proof: about .*proof: loading 2 of 2/s);
+  const answer = JSON.parse(run.out);
+  expect(answer).toMatchObject({
+    ...{ verdict: "better", settings: { slow: false } },
+    flags: ["--setting", `${engine}.slow=false`],
+    tried: [
+      { settings: {}, opsPerSec: expect.any(Number) },
+      { settings: { slow: false }, why: "no waiting", gain: { ratio: expect.any(Number) } },
+      { failure: expect.stringContaining("no setting nonsense") },
+    ],
+  });
+  expect(answer.gain.ciPercent[0]).toBeGreaterThan(0);
+  const result = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+  expect([result.answer!.text, Object.keys(result.choices!)]).toEqual([
+    answer.text,
+    ["proof", "profiles"],
+  ]);
+  expect(result.answer!.proved).toEqual(["proof"]);
+  expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
+  const engines = [`${engine} slow=false`, engine];
+  expect(parse(fs.readFileSync(answer.file, "utf8"))).toEqual({
+    choose: { reads: "100%", data: "100kB", seconds: 1, engines },
+  });
+  const again = await cli("choose", answer.file, "--keep", keep, "--json");
+  expect(again.err).not.toContain("loading");
+  expect(JSON.parse(again.out).answer.engines).toEqual([engines[0]]);
+});
+
+test.each([
+  ["--try", "--try is for one engine"],
+  ["--try --engines sqlite", "declares no profiles"],
+  ["--try --engines lsm --profiles tierd", "tiered"],
+  ["--try --engines lsm --profiles tiered --setting lsm.compaction=tiered", "already"],
+  ["--try --engines lsm --memory 1GB,2GB", "one --memory"],
+  ["--try --engines lsm --store redis", "leave --store out"],
+  ["--try --engines lsm --data 900TB", "9 stores need"],
+  ["--engines lsm --profiles fuse", "are for --try"],
+  ["--engines lsm,compaction=tiered", "names no engine"],
+])("choose %s is refused before anything is loaded", async (words, cause) => {
+  const { exit, err } = await cli("choose", ...words.split(" "), "--dir", newDir());
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(cause) });
+  expect(err).not.toContain("loading");
+});
+
+test("an engine has its settings behind its name, which may have spaces", () => {
+  expect(parseVariant("./my engine.ts blockBytes=16KiB  compress=false mode=a=b")).toEqual({
+    engine: "./my engine.ts",
+    settings: { blockBytes: 16_384, compress: false, mode: "a=b" },
+  });
+  expect(() => parseVariant("lsm tiered")).toThrow("name=value");
+  expect(() => parseVariant("lsm a=1 a=2")).toThrow("a twice");
+});
+
+test("a result repeats settings behind a name, but no code among them unasked", async () => {
+  const dir = newDir();
+  repeatFirstStarts();
+  const words = ["--engines", "lsm compaction=tiered", "--dir", path.join(dir, "data")];
+  await cli("choose", ...SMALL, ...words, "--out", dir);
+  const file = path.join(dir, "result.json");
+  const again = ["run", file, "--out", path.join(dir, "again")];
+  expect(await cli(...again)).toMatchObject({ out: expect.stringContaining("compaction=tiered") });
+  fs.writeFileSync(file, fs.readFileSync(file, "utf8").replaceAll("=tiered", "=./policy.ts"));
+  const refused = await cli("run", file, "--out", path.join(dir, "refused"));
+  expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
+});

@@ -1,0 +1,139 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { parse } from "yaml";
+import { cellsOf, settingOf } from "../../../../../bench/methods/claims/cells.ts";
+import { choiceSchema } from "../../../../../reports/model/choice.ts";
+import { parseResult } from "../../../../../reports/model/result.ts";
+import { expectAsRecorded } from "../../../../promises/plans.ts";
+import { engineForOneThread } from "../../../../support/changed-engine.ts";
+import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
+import { cli } from "../../run-cli.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-choose-"));
+const data = ["--dir", path.join(dir, "data")];
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+afterEach(() => void vi.restoreAllMocks());
+
+test("one document has the answer, and the report keeps it", async () => {
+  const out = path.join(dir, "report");
+  const words = ["--reads", "100%", "--data", "1MB", "--seconds", "1", "--engines", "lmdb"];
+  const keep = path.join(dir, "stores");
+  const run = await cli("choose", ...words, "--keep", keep, "--out", out, "--json");
+  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("keeps 1 store") });
+  const choice = choiceSchema.parse(JSON.parse(run.out));
+  expect(choice.answer.engines).toEqual(["lmdb"]);
+  expect(choice.starts).toBeGreaterThanOrEqual(4);
+  const [row] = choice.rows;
+  expect(row!.opsPerSec).toBeGreaterThan(0);
+  expect(row!.readP99Ns).toBeGreaterThan(choice.harness!.readP99Ns!);
+  const kept = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+  expect(kept.choices).toEqual({ mix: choice });
+  await expectAsRecorded("choose", { exit: run.exit, document: kept, isTimed: true });
+  expect(kept.rows.map(({ run }) => run)).toEqual(kept.rows.map((_, start) => start + 1));
+  expect(fs.readdirSync(dir)).toEqual(["report", "stores"]);
+  expect(fs.readdirSync(keep).toSorted()).toEqual(["LOCK", "lmdb-1", "ringbench-stores"]);
+});
+
+test("several values have an answer each, in the document and in the report", async () => {
+  const out = path.join(dir, "several");
+  repeatFirstStarts();
+  const words = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "hashlog"];
+  const lists = ["--value", "100,1KiB", "--out", out, "--json"];
+  const run = await cli("choose", ...words, ...lists, ...data);
+  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("2 answers x 1 engine") });
+  const measured = [...run.err.matchAll(/measuring (.*)/g)].map(([, name]) => name);
+  expect(measured).toEqual(["value 100", "value 1KiB"]);
+  const { answers } = JSON.parse(run.out);
+  const answer = { engines: ["hashlog"] };
+  expect(answers).toMatchObject([
+    { factors: { value: "100" }, config: { valueBytes: 100 }, answer },
+    { factors: { value: "1KiB" }, config: { valueBytes: 1024 }, answer },
+  ]);
+  const kept = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+  expect(Object.keys(kept.choices!)).toEqual(["value 100", "value 1KiB"]);
+  expect(kept.config).toMatchObject({ valueBytes: [100, 1024], clients: 1 });
+  const sizes = new Set(
+    kept.rows.map(({ benchmark, valueBytes }) => `${benchmark}: ${valueBytes}`),
+  );
+  expect([...sizes]).toEqual(["value 100: 100", "value 1KiB: 1024"]);
+  // A repetition names the answers by their flags.
+  expect(settingOf("value", cellsOf(kept.rows))).toBe("value");
+});
+
+test("Ctrl-C while loading ends it at once, and leaves nothing behind", async () => {
+  const main = path.resolve("bench/cli/main.ts");
+  const words = ["choose", "--data", "4GB", "--engines", "hashlog", ...data];
+  const child = spawn(process.execPath, [main, ...words], { stdio: ["ignore", "ignore", "pipe"] });
+  let said = "";
+  child.stderr.setEncoding("utf8").on("data", (text: string) => {
+    said += text;
+    if (text.includes("loading")) child.kill("SIGINT");
+  });
+  const [code] = await once(child, "exit");
+  expect({ code, said }).toEqual({ code: 130, said: expect.stringContaining("no answer") });
+  expect(fs.existsSync(path.join(dir, "data"))).toBe(false);
+});
+
+test("a question can be kept, varied and asked again, also by run", async () => {
+  const file = path.join(dir, "question.yaml");
+  const words = ["--reads", "90%", "--data", "900TB", "--engines", "lsm,lmdb", "--save", file];
+  expect((await cli("choose", ...words, ...data)).err).toContain("2 engines need");
+  const kept = { reads: "90%", data: "900TB", engines: ["lsm", "lmdb"] };
+  expect(parse(fs.readFileSync(file, "utf8"))).toEqual({ choose: kept });
+  expect((await cli("run", file)).err).toContain("2 engines need");
+  const varied = await cli("choose", file, "--engines", "lmdb", ...data);
+  expect(varied.err).toContain("one engine needs");
+  const needy = ["--need", "memory < 1 MB", "--save", file];
+  await cli("choose", file, ...needy, ...data);
+  await cli("choose", file, "--need", "none", "--save", file, ...data);
+  expect(parse(fs.readFileSync(file, "utf8"))).toEqual({ choose: { ...kept, need: "none" } });
+  fs.writeFileSync(file, "choose: {reeds: 80%}\n");
+  const { exit, err } = await cli("choose", file, ...data);
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("reads") });
+});
+
+test("--save replaces no file but an earlier question", async () => {
+  const file = path.join(dir, "mine.txt");
+  fs.writeFileSync(file, "mine");
+  const { exit, err } = await cli("choose", "--save", file, ...data);
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("name another") });
+  expect(fs.readFileSync(file, "utf8")).toBe("mine");
+});
+
+test("choose refuses an engine for one thread by name, before anything is loaded", async () => {
+  const mine = engineForOneThread(dir);
+  const words = ["--data", "1MB", "--engines", `lmdb,${mine}`, "--clients", "2", "--cores", "2"];
+  const { exit, err } = await cli("choose", ...words, ...data);
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("mine.mjs: one thread") });
+  expect(err).not.toContain("loading");
+});
+
+test.each([
+  ["--reads 80% --updates 30%", "add up to 110 %"],
+  ["--reads 0.8", "write 80%"],
+  ["--reads 80% --deletes 20%", "would empty the store"],
+  ["--reads 60% --inserts 20% --deletes 20% --clients 2 --cores 2", "leave --cores out"],
+  ["--clients 2 --cores 3", "add --clients 3"],
+  ["--value 1,000", "can mean 1 or 1000"],
+  ["--memory 1,500MB", "can mean 1.5MB or 1500MB"],
+  ["--reads 12,5%", "write 12.5"],
+  ["--skew 0,99", "write 0.99"],
+  ["--value 400,4Kilo", '"4Kilo"'],
+  ["--data 900TB --engines lsm", "would fit"],
+  ["--data 200", "write a unit, as 200MB"],
+  ["--need memory<100", "memory < 500 MB"],
+  ["--need cheap", "there are operations, read p99"],
+  ["--skew steep", "--skew"],
+  ["--like workloadz", "workloada"],
+  ["--engines lsn", "lsm"],
+  ["--keep stores", "give one of them"],
+  ["--trace /no/such/file", "there is no such file"],
+  ["--trace x.csv --reads 80%", "leave --reads out"],
+])("choose %s is refused before anything is loaded", async (words, reason) => {
+  const { exit, err } = await cli("choose", ...words.split(" "), ...data);
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
+});

@@ -1,0 +1,70 @@
+// A cluster in a folder grows by one command, and ends by one.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { nodesIn, pidOf } from "../../../../../bench/stores/process-cluster.ts";
+import { allDown, down, up } from "../../../../support/cluster.ts";
+import { cli } from "../../run-cli.ts";
+
+let room = "";
+let dir = "";
+
+beforeEach(() => {
+  room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-add-"));
+  dir = path.join(room, "data");
+});
+
+afterEach(async () => {
+  await allDown();
+  fs.rmSync(room, { recursive: true, force: true });
+});
+
+const add = (...words: string[]) => cli("cluster", "add", "--dir", dir, ...words);
+
+test("a node that is added has its part of the ring, and ends with the others", async () => {
+  const { nodes, ended } = await up(dir, "--nodes", "2", "--n", "2");
+  const { address } = nodes[0]!;
+  expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
+
+  const added = await add("--json");
+  expect(added, added.err).toMatchObject({ exit: 0 });
+  const node = JSON.parse(added.out);
+  expect(node).toMatchObject({ id: "n3", dc: "dc1", pid: pidOf(dir, "n3") });
+  expect(added.err).toMatch(/% of the ring moves/);
+  const status = JSON.parse((await cli("cluster", "status", "--cluster", address, "--json")).out);
+  expect(status).toMatchObject({ step: "stable", cluster: node.cluster });
+  expect(status.members.map(({ id }: { id: string }) => id).sort()).toEqual(["n1", "n2", "n3"]);
+  expect(await cli("get", "k", "--cluster", node.address)).toMatchObject({ out: "v\n" });
+
+  // What the cluster refuses leaves nothing behind.
+  const refused = await add("--dc", "elsewhere");
+  expect(refused).toMatchObject({ exit: 70, out: "" });
+  expect(refused.err).toContain("CLUSTER_CHANGE: n4 is in data centre elsewhere");
+  expect(nodesIn(dir).map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
+  expect(fs.existsSync(path.join(dir, "n4"))).toBe(false);
+
+  // Under another name the folder does not know its processes, and says which go on.
+  const moved = path.join(room, "moved");
+  fs.cpSync(dir, moved, { recursive: true });
+  const strangers = await cli("cluster", "down", "--dir", moved);
+  expect(strangers).toMatchObject({ exit: 64 });
+  for (const { id, address: at } of nodesIn(dir)) expect(strangers.err).toContain(`${id} at ${at}`);
+
+  const downed = await down(dir);
+  expect(downed).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
+  expect(nodesIn(dir).filter(({ id }) => pidOf(dir, id) !== undefined)).toEqual([]);
+  // Who watches the nodes took none that was being added for one that ended.
+  expect((await ended).err).not.toContain("has ended");
+});
+
+test("without a cluster that runs there is nothing to join", async () => {
+  expect((await add()).err).toContain("has no cluster");
+  await up(dir, "--nodes", "1");
+  await down(dir);
+  const stopped = await add();
+  expect(stopped).toMatchObject({ exit: 64 });
+  expect(stopped.err).toMatch(/no node of .* runs.*cluster up --dir/);
+  expect((await add("--capacity", "much")).err).toContain("--capacity much: give a number above 0");
+});

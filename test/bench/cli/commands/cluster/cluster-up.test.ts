@@ -1,0 +1,189 @@
+// Where `cluster up` puts its nodes, and how clients find them and no others.
+
+import { execFileSync, spawn } from "node:child_process";
+import fs from "node:fs";
+import net from "node:net";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { pidOf } from "../../../../../bench/stores/process-cluster.ts";
+import { allDown, down, type Up, up } from "../../../../support/cluster.ts";
+import { cli } from "../../run-cli.ts";
+
+const MAIN = path.resolve("bench/cli/main.ts");
+const HOST = "127.0.0.1";
+
+let dir = "";
+/** Folders of clusters. */
+let a = "";
+let b = "";
+const servers: net.Server[] = [];
+
+beforeEach(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-up-"));
+  a = path.join(dir, "a");
+  b = path.join(dir, "b");
+});
+
+afterEach(async () => {
+  await allDown();
+  await endListening();
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+async function endListening(): Promise<void> {
+  for (const server of servers.splice(0)) await new Promise((resolve) => server.close(resolve));
+}
+
+/** The port; undefined when somebody else has it. */
+function listen(port: number): Promise<number | undefined> {
+  return new Promise((resolve) => {
+    const server = net.createServer().once("error", () => resolve(undefined));
+    server.listen(port, HOST, () => {
+      servers.push(server);
+      resolve((server.address() as net.AddressInfo).port);
+    });
+  });
+}
+
+/** Taken, while the one before it is free. */
+async function takenPort(): Promise<number> {
+  for (;;) {
+    const port = await listen(0);
+    const before = await listen(port! - 1);
+    if (before === undefined) continue;
+    await new Promise((resolve) => servers.pop()!.close(resolve));
+    return port!;
+  }
+}
+
+function portsOf({ nodes }: Pick<Up, "nodes">): number[] {
+  return nodes.map(({ address }) => Number(address.split(":").at(-1)));
+}
+
+/** A cluster that a process of its own watches, as a user has it, until Ctrl-C. */
+async function upAside(folder: string, ...words: string[]) {
+  const all = ["cluster", "up", "--engine", "memory", "--dir", folder, ...words, "--json"];
+  const child = spawn(process.execPath, [MAIN, ...all], { stdio: ["ignore", "pipe", "inherit"] });
+  const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
+  const line = new Promise<string>((resolve) => child.stdout.once("data", resolve));
+  const first = await Promise.race([line, ended.then((exit) => `{"exit":${exit},"nodes":[]}`)]);
+  const interrupt = (): Promise<number | null> => {
+    child.kill("SIGINT");
+    return ended;
+  };
+  return { nodes: JSON.parse(String(first)).nodes as Up["nodes"], interrupt };
+}
+
+describe("ports of a cluster", () => {
+  test("that --port asks for are had, or named as taken", async () => {
+    const taken = await takenPort();
+    const { exit, err } = await up(a, "--nodes", "2", "--port", String(taken - 1));
+    expect(exit).toBe(64);
+    expect(err).toContain(`taken: ${taken};`);
+    expect(fs.existsSync(a)).toBe(false);
+  });
+
+  test("are the next free ones without --port, others for each that starts now", async () => {
+    // Whoever has it, it is taken.
+    await listen(7101);
+    const [here, aside] = await Promise.all([up(a, "--nodes", "2"), upAside(b, "--nodes", "2")]);
+    const ports = portsOf(here);
+    expect(Math.min(...ports)).toBeGreaterThan(7101);
+    expect(here.err).toContain(
+      `not all ports from 7101 on are free: the nodes take ${ports.join(", ")}`,
+    );
+    expect(here.address).toMatch(new RegExp(`@${HOST}:${ports[0]}$`));
+    expect(new Set([...ports, ...portsOf(aside)]).size).toBe(4);
+    expect(await aside.interrupt()).toBe(0);
+    expect(aside.nodes.filter(({ id }) => pidOf(b, id) !== undefined)).toEqual([]);
+  });
+});
+
+test("the folder of a store is refused, and left as it is", async () => {
+  fs.mkdirSync(a);
+  fs.writeFileSync(path.join(a, "ENGINE"), "");
+  const { exit, err } = await up(a, "--nodes", "1");
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("choose another") });
+  expect(fs.readdirSync(a)).toEqual(["ENGINE"]);
+});
+
+test("what does not start leaves no settings behind for the next try", async () => {
+  const port = ["--port", String((await takenPort()) - 1)];
+  const unknown = await up(a, "--nodes", "1", "--engine", "lsmm", ...port);
+  expect(unknown).toMatchObject({ exit: 64, err: expect.stringContaining('no engine "lsmm"') });
+  const empty = await up(a, "--nodes", "1", "--engine", "null", ...port);
+  expect(empty.err).toContain("engine null keeps nothing, or has no scans: no node runs on it");
+  const weak = ["--engine", "sqlite", "--durability", "memory"];
+  const { exit, err } = await up(a, "--nodes", "1", ...weak, ...port);
+  expect(exit).toBe(70);
+  expect(err).toContain("cannot give durability memory");
+  expect(fs.readdirSync(a)).toEqual([]);
+  expect((await up(a, "--nodes", "1", ...port)).exit).toBeUndefined();
+});
+
+test("a folder has its data wherever the command runs, and where it is moved", async () => {
+  const port = ["--port", String((await takenPort()) - 1)];
+  const spaced = path.relative("", `${a} of mine`);
+  const { address } = await up(spaced, "--nodes", "1", "--engine", "lsm", ...port);
+  expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
+  // A command that is told names the folder so that a shell takes it.
+  const { exit, err } = await up(spaced);
+  expect(exit).toBe(64);
+  const cure = /`ringbench (cluster down --dir .*)` stops them/.exec(err)![1];
+  const words = execFileSync("sh", ["-c", `printf '%s\\n' ${cure}`], { encoding: "utf8" });
+  expect(words).toBe(`cluster\ndown\n--dir\n${spaced}\n`);
+  await down(spaced);
+  fs.renameSync(spaced, b);
+  expect(await up(b)).toMatchObject({ address });
+  expect(await cli("get", "k", "--cluster", address)).toMatchObject({ out: "kept\n" });
+  expect(fs.existsSync(spaced)).toBe(false);
+});
+
+test("a folder from before clusters had names of their own is served as ever", async () => {
+  const port = (await takenPort()) - 1;
+  const address = `${HOST}:${port}`;
+  const nodes = [{ id: "n1", address, dc: "dc1" }];
+  const settings = {
+    ...{ id: "n1", listen: address, advertise: address, dir: path.join(a, "n1", "data") },
+    ...{ dc: "dc1", cluster: "ringbench", engine: "memory", replicaCalls: "stream", nodes },
+    keyspaces: [{ name: "data", replicas: { dc1: 1 }, durability: "os", conflicts: "dvv" }],
+  };
+  fs.mkdirSync(path.join(a, "n1"), { recursive: true });
+  fs.writeFileSync(path.join(a, "n1", "node.yaml"), JSON.stringify(settings));
+  fs.writeFileSync(path.join(a, "cluster.json"), JSON.stringify({ nodes }));
+  expect((await up(a)).address).toBe(`ringbench@${address}`);
+  expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
+});
+
+test("a cluster at the address of another takes none of its clients", async () => {
+  const port = (await takenPort()) - 1;
+  const first = await up(a, "--nodes", "1", "--port", String(port));
+  expect(await cli("put", "k", "of a", "--cluster", first.address)).toMatchObject({ exit: 0 });
+  await down(a);
+  const second = await up(b, "--nodes", "1", "--port", String(port));
+  const [firstName, secondName] = [first, second].map(({ address }) => address.split("@")[0]!);
+  expect(secondName).not.toBe(firstName);
+  for (const words of [
+    ["put", "k", "v"],
+    ["get", "k"],
+    ["cluster", "status"],
+  ]) {
+    const { exit, err } = await cli(...words, "--cluster", first.address);
+    expect(exit).toBe(70);
+    expect(err).toMatch(/^ringbench: CLUSTER_REFUSED: /);
+    expect(err).toContain(`cluster ${secondName} serves here, not ${firstName}: `);
+  }
+  // Without a name, whoever is there.
+  expect(await cli("get", "k", "--cluster", `${HOST}:${port}`)).toMatchObject({ exit: 1, out: "" });
+  expect(await cli("put", "k", "of b", "--cluster", second.address)).toMatchObject({ exit: 0 });
+  // The first is told who has its port, and serves at another one under the name that it had.
+  const { exit, err } = await up(a);
+  expect(exit).toBe(64);
+  expect(err).toContain(`are taken, ${port} of n1;`);
+  const other = (await takenPort()) - 1;
+  const moved = await up(a, "--port", String(other));
+  expect(moved.address).toBe(`${firstName}@${HOST}:${other}`);
+  expect(portsOf(moved)).toEqual([other]);
+  expect(await cli("get", "k", "--cluster", moved.address)).toMatchObject({ out: "of a\n" });
+});

@@ -1,0 +1,170 @@
+// A cluster of real processes, as a user starts, asks and breaks it; and a client that shares no
+// code with ours and has nothing but the .proto.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import {
+  credentials,
+  type GrpcObject,
+  loadPackageDefinition,
+  type ServiceError,
+} from "@grpc/grpc-js";
+import { loadSync } from "@grpc/proto-loader";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { wallClockMs } from "../../../../../engines/storage/machine.ts";
+import { down, type Up, up } from "../../../../support/cluster.ts";
+import { cli, heardCli } from "../../run-cli.ts";
+
+const PROTO = path.resolve("cluster/transport/grpc/ringbench.proto");
+
+/** Each question costs the nodes, whose processor time the other tests want too. */
+const TIMES = { timeout: 600_000, interval: 100 };
+
+let dir = "";
+let cluster: Up;
+
+beforeAll(async () => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-cluster-"));
+  // Clusters of other tests take the first free ports, which may be that of a node killed here.
+  cluster = await up(dir, "--nodes", "3", "--port", "7641");
+  expect(cluster.exit, cluster.err).toBeUndefined();
+});
+
+afterAll(async () => {
+  // Whoever watches the nodes ends with them.
+  expect(await down(dir)).toMatchObject({ exit: 0 });
+  expect(await cluster.ended).toMatchObject({ exit: 0 });
+  const verified = await cli("verify", dir, "--json");
+  expect(JSON.parse(verified.out)).toMatchObject({ clean: true, engine: "cluster" });
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+function ask(...words: string[]) {
+  return cli(...words, "--cluster", cluster.nodes[0]!.address);
+}
+
+describe("a cluster of processes", () => {
+  test("takes and gives values, through any node", async () => {
+    expect(cluster.nodes.map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
+    expect(await ask("put", "k", "v")).toMatchObject({ exit: 0, out: "" });
+    for (const { address } of cluster.nodes) {
+      const { out } = await cli("get", "k", "--cluster", address, "--json");
+      expect(JSON.parse(out)).toMatchObject({ key: "k", values: ["v"] });
+    }
+    expect((await ask("scan")).out).toBe("k\tv\n");
+    expect(await ask("delete", "k")).toMatchObject({ exit: 0 });
+    expect(await ask("get", "k")).toMatchObject({ exit: 1, out: "" });
+  });
+
+  test("loses copies only when it is forced, and says which", async () => {
+    const lost = "wants 3 copies of all keys in dc1, and keeps 2";
+    const refused = await ask("cluster", "leave", "n3");
+    expect(refused).toMatchObject({ exit: 70, out: "" });
+    expect(refused.err).toMatch(new RegExp(`CLUSTER_CHANGE: .*${lost}.*force`));
+    const forced = await ask("cluster", "leave", "n3", "--force", "--dry-run");
+    expect(forced).toMatchObject({ exit: 0, out: expect.stringContaining(lost) });
+  });
+
+  test("goes on while a node is dead, says so, and has it back", async () => {
+    const { id, pid, address } = cluster.nodes[1]!;
+    process.kill(pid, "SIGKILL");
+    expect(await ask("put", "a", "1")).toMatchObject({ exit: 0 });
+    expect(await ask("get", "a", "--consistency", "QUORUM")).toMatchObject({ out: "1\n" });
+    const isUp = async (): Promise<boolean> => {
+      const { members } = JSON.parse((await ask("cluster", "status", "--json")).out);
+      return members.find((member: { readonly id: string }) => member.id === id).isUp;
+    };
+    await vi.waitFor(async () => expect(await isUp()).toBe(false), TIMES);
+    const { out } = await cli("cluster", "start", id, "--dir", dir, "--json");
+    expect(JSON.parse(out)).toMatchObject({ id, address });
+    await vi.waitFor(async () => expect(await isUp()).toBe(true), TIMES);
+    const back = await cli("get", "a", "--cluster", address, "--consistency", "ALL");
+    expect(back).toMatchObject({ out: "1\n" });
+  });
+
+  test("is measured while a node dies: no request fails, and the report shows it", async () => {
+    const { id, pid } = cluster.nodes[2]!;
+    const out = path.join(dir, "report");
+    const shape = ["--preset", "workloadb", "-p", "recordcount=500", "-p", "fieldcount=1"];
+    const load = ["ycsb", "load", ...shape, "-threads", "64", "--json"];
+    expect(await ask(...load)).toMatchObject({ exit: 0 });
+    const size = ["-p", "operationcount=4000", "-threads", "64", "--out", out];
+    const words = ["ycsb", "run", ...shape, ...size, "--cluster", cluster.nodes[0]!.address];
+    let isKilled = false;
+    const run = await heardCli(({ err }) => {
+      if (isKilled || !err.includes("begins")) return;
+      isKilled = true;
+      process.kill(pid, "SIGKILL");
+    }, words);
+    expect(run.exit, run.err).toBe(0);
+    const { rows } = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+    expect(rows[0]).toMatchObject({ errors: 0 });
+    expect(fs.readFileSync(path.join(out, "events.csv"), "utf8")).toContain(`reach ${id}`);
+    expect((await cli("cluster", "start", id, "--dir", dir)).exit).toBe(0);
+  });
+
+  test("serves a client that has the .proto alone", async () => {
+    const proto = loadPackageDefinition(loadSync(PROTO, { longs: Number })) as GrpcObject;
+    const { KeyValue } = (proto.ringbench as GrpcObject).v1 as unknown as {
+      readonly KeyValue: new (address: string, credentials: unknown) => Record<string, Method>;
+    };
+    const client = new KeyValue(cluster.nodes[2]!.address, credentials.createInsecure());
+    const call = (name: string, request: object, options = {}) =>
+      new Promise<Record<string, unknown>>((resolve, reject) => {
+        client[name]!(request, options, (error, response) => {
+          if (error) reject(error);
+          else resolve(response);
+        });
+      });
+    const key = Buffer.from("from afar");
+    const { answeredBy } = await call("put", { key, value: Buffer.from("1") });
+    expect((answeredBy as { primaries: string[] }).primaries.length).toBeGreaterThanOrEqual(2);
+    const { values, context } = await call("get", { key });
+    expect(String((values as Buffer[])[0])).toBe("1");
+    const operations = [
+      { id: 1, put: { key, value: Buffer.from("2"), context } },
+      { id: 2, compareAndSet: { key, value: Buffer.from("3") } },
+    ];
+    const { results } = await call("batch", { operations });
+    expect(results).toMatchObject([
+      { id: 1, write: {} },
+      { id: 2, failure: {} },
+    ]);
+    const levels = [{ level: "ALL" }, { level: "LOCAL_QUORUM" }, { count: 1 }, { primaries: 2 }];
+    for (const consistency of levels) {
+      const found = await call("get", { key, consistency });
+      expect((found.values as Buffer[]).map(String)).toEqual(["2"]);
+    }
+    const other = Buffer.from("deleted from afar");
+    const deletes = [
+      () => call("delete", { key: other }),
+      () => call("batch", { operations: [{ id: 1, delete: { key: other } }] }),
+    ];
+    for (const remove of deletes) {
+      for (const sibling of ["a", "b"])
+        await call("put", { key: other, value: Buffer.from(sibling) });
+      await remove();
+      expect((await call("get", { key: other })).values ?? []).toEqual([]);
+    }
+    const late = Buffer.from("written after the read");
+    const { context: nothingSeen } = await call("get", { key: late });
+    await call("put", { key: late, value: Buffer.from("a") });
+    await call("put", { key: late, value: Buffer.from("b"), context: nothingSeen });
+    await call("delete", { key: late, context: nothingSeen });
+    expect((await call("get", { key: late })).values).toHaveLength(2);
+    // As those say who want to wait for as long as it takes.
+    const deadline = wallClockMs() + 7 * 86_400_000;
+    expect((await call("get", { key }, { deadline })).values).toHaveLength(1);
+    const wrong = await call("get", { key, keyspace: "none" }).catch((error) => error);
+    expect(wrong).toMatchObject({ code: 3 });
+    expect((wrong as ServiceError).metadata.get("ringbench-code")).toEqual(["CLUSTER_KEYSPACE"]);
+    client.close!({}, {}, () => {});
+  });
+});
+
+type Method = (
+  request: object,
+  options: object,
+  done: (error: ServiceError | null, response: Record<string, unknown>) => void,
+) => void;

@@ -1,0 +1,207 @@
+// The files and refusals of `ringbench new`. test/starters.test.ts installs and runs the projects.
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { parse } from "yaml";
+import { engineStarter } from "../../../../bench/cli/commands/new/engine.ts";
+import { type GateStarterFlags, gateStarter } from "../../../../bench/cli/commands/new/gate.ts";
+import { type Starter, starterText } from "../../../../bench/cli/commands/new/starter.ts";
+import { newDir } from "../new-dir.ts";
+import { cli } from "../run-cli.ts";
+
+const MAIN = path.join(import.meta.dirname, "../../../../bench/cli/main.ts");
+const EMPTY = { version: "1.2.3", bytes: Buffer.alloc(0) };
+
+let room: string;
+let tarball: string;
+
+/** A package without code, which npm reads in a moment. */
+function tarballOf(name: string): string {
+  write(room, { "package/package.json": JSON.stringify({ name, version: "7.8.9" }) });
+  execFileSync("tar", ["-czf", `${name}.tgz`, "package"], { cwd: room });
+  return path.join(room, `${name}.tgz`);
+}
+
+beforeAll(() => {
+  room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-test-"));
+  tarball = tarballOf("ringbench");
+});
+afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
+
+function write(dir: string, files: Readonly<Record<string, string>>): string {
+  for (const [name, text] of Object.entries(files)) {
+    fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
+    fs.writeFileSync(path.join(dir, name), text);
+  }
+  return dir;
+}
+
+const repository = (files: Record<string, string> = {}) =>
+  write(newDir(), { ".git/HEAD": "", ...files });
+const read = (...parts: string[]) => fs.readFileSync(path.join(...parts), "utf8");
+const textIn = ({ files }: Starter, name: string) =>
+  String(files.find((file) => file.path === name)!.content);
+
+function filesIn(dir: string): string[] {
+  const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
+  const files = entries.filter((entry) => !entry.isDirectory());
+  return files.map((entry) => path.relative(dir, path.join(entry.parentPath, entry.name))).sort();
+}
+
+describe("new engine", () => {
+  test("explains each file, in its output and in the README, and pins all versions", async () => {
+    const dir = path.join(newDir(), "My Store");
+    const { exit, out, err } = await cli("new", "engine", dir, "--from", tarball);
+    expect([exit, err]).toEqual([0, ""]);
+    const files = filesIn(dir);
+    expect(files).toEqual([
+      ...[".github/workflows/ci.yml", ".gitignore", "README.md", "package.json"],
+      ...["src/engine.ts", "tsconfig.json", "vendor/ringbench-7.8.9.tgz"],
+    ]);
+    for (const file of files) {
+      for (const text of [out, read(dir, "README.md")]) {
+        expect(text).toMatch(new RegExp(`^ +${file} {2,}\\w`, "m"));
+      }
+      expect(read(dir, file)).not.toMatch(/\{\{|tiny|Tiny|biome/);
+    }
+    expect(out).toContain(`cd '${dir}'\n`);
+    const { ringbench, ...others } = JSON.parse(read(dir, "package.json")).devDependencies;
+    expect(ringbench).toBe("file:vendor/ringbench-7.8.9.tgz");
+    expect(Object.keys(others)).toEqual(["@types/node", "node", "typescript"]);
+    for (const version of Object.values(others)) expect(version).toMatch(/^\d+\.\d+\.\d+$/);
+    expect(fs.readFileSync(path.join(dir, files.at(-1)!))).toEqual(fs.readFileSync(tarball));
+  });
+
+  test.each([
+    ["My Store", "my-store"],
+    ['a"b`$&', "a-b"],
+    ["hashlog", "my-hashlog"],
+    ["ringbench", "my-ringbench"],
+    ["___", "mine"],
+  ])("in the folder %s the engine is %s", (dir, name) => {
+    const starter = engineStarter(dir, "module", EMPTY);
+    expect(textIn(starter, "src/engine.ts")).toContain(`name: "${name}", version`);
+    expect(JSON.parse(textIn(starter, "package.json")).name).toBe(name);
+  });
+
+  test.each([
+    ["module", "./src/engine.ts"],
+    ["commonjs", "./dist/engine.js"],
+  ] as const)("of type %s it runs %s", (type, engine) => {
+    const manifest = JSON.parse(textIn(engineStarter("mine", type, EMPTY), "package.json"));
+    expect(manifest.type).toBe(type);
+    expect(manifest.scripts.test).toContain(`conform ${engine} `);
+    expect(manifest.scripts.bench).toContain(`,${engine} `);
+  });
+});
+
+describe("new gate", () => {
+  const gateOf = (dir: string, flags: Partial<GateStarterFlags> = {}) =>
+    gateStarter(dir, { type: undefined, ...flags }, EMPTY);
+
+  test("adds files that git takes whatever the repository ignores, and changes none", async () => {
+    const own = { "package.json": "{}", ".gitignore": "*.tgz\nvendor/\npackage-lock.json\n" };
+    const dir = write(newDir(), own);
+    const git = (...words: string[]) => execFileSync("git", words, { cwd: dir, encoding: "utf8" });
+    git("init", "--quiet");
+    const { exit, out } = await cli("new", "gate", dir, "--from", tarball);
+    expect(exit).toBe(0);
+    expect(out).toContain("The gate measures a Map until");
+    write(dir, { "perf-gate/package-lock.json": "{}", "perf-gate/node_modules/a": "" });
+    const names = [".gitignore", "README.md", "gate.sh", "gated-engine.js", "package-lock.json"];
+    expect(git("ls-files", "--others", "--exclude-standard").trim().split("\n")).toEqual([
+      ...[".github/workflows/perf-gate.yml", ".gitignore", "package.json"],
+      ...[...names, "package.json", "vendor/ringbench-7.8.9.tgz"].map((end) => `perf-gate/${end}`),
+    ]);
+    for (const [name, text] of Object.entries(own)) expect(read(dir, name)).toBe(text);
+  });
+
+  test.each([
+    ["{}", undefined, "commonjs", "exports.engine ="],
+    ['{ "type": "module" }', undefined, "module", "export const engine ="],
+    ['{ "type": "module" }', "commonjs", "commonjs", "exports.engine ="],
+  ] as const)("for %s and --type %s the adapter is %s, and runs", (text, type, is, line) => {
+    const dir = repository({ "package.json": text });
+    for (const file of gateOf(dir, { type }).files) write(dir, { [file.path]: `${file.content}` });
+    expect(JSON.parse(read(dir, "perf-gate/package.json")).type).toBe(is);
+    expect(read(dir, "perf-gate/gated-engine.js")).toContain(line);
+    // Only a process of ringbench answers to its name where it is not installed.
+    const words = [MAIN, "engines", "--engines", "./perf-gate/gated-engine.js", "--json"];
+    const size = ["--benchmarks", "fillrandom,fillbatch,readrandom", "--records", "2000"];
+    const options = { cwd: dir, encoding: "utf8", stdio: "pipe" } as const;
+    const out = execFileSync(process.execPath, [...words, ...size], options);
+    expect(JSON.parse(out).rows[2].perOperation[0].returns).toEqual({ OK: 2000 });
+  });
+
+  const built = { "package.json": '{ "scripts": { "build": "tsc" } }', "package-lock.json": "" };
+  test.each([
+    [{}, {}, "true"],
+    [{ "package.json": '{ "dependencies": {} }' }, {}, "npm install --no-package-lock"],
+    [built, {}, "npm ci && npm run build"],
+    [{ "yarn.lock": "" }, { build: "yarn && echo '$&' \"$1\"" }, "yarn && echo '$&' \"$1\""],
+  ])("a repository with %j and the flags %j is built by %s", (files, flags, build) => {
+    const script = textIn(gateOf(repository(files), flags), "perf-gate/gate.sh");
+    const program = `ringbench() { printf '%s\\n' "$@"; }\n${script}`;
+    const words = execFileSync("sh", ["-c", program], { encoding: "utf8" }).split("\n");
+    expect(words[words.indexOf("--build") + 1]).toBe(build);
+  });
+
+  test("--engine is measured instead of an adapter, by its path in each version", () => {
+    const dir = repository(built);
+    const starter = gateOf(dir, { engine: path.join(dir, "dist/mine.js") });
+    expect(textIn(starter, "perf-gate/gate.sh")).toContain("\nengine=./dist/mine.js\n");
+    expect(starter.files.map((file) => file.path)).not.toContain("perf-gate/gated-engine.js");
+  });
+});
+
+describe("nothing is written", () => {
+  async function expectRefusal(dir: string, words: readonly string[], message: string) {
+    const before = filesIn(dir);
+    const { exit, out, err } = await cli("new", words[0]!, dir, ...words.slice(1));
+    expect(err).toContain(message);
+    expect([exit, out, filesIn(dir)]).toEqual([64, "", before]);
+  }
+
+  const git = { ".git/HEAD": "" };
+  test.each([
+    ["engine", { "README.md": "", "src/engine.ts": "" }, "already has src/engine.ts, README.md"],
+    ["engine", { src: "" }, "cannot be a folder: it is a file"],
+    ["engine --type esm", {}, "one of module, commonjs"],
+    ["engine --from ringbench", {}, "--from ringbench is no file and no address"],
+    ["gate", {}, "not the top folder of a git repository"],
+    ["gate", { ...git, "perf-gate/gate.sh": "" }, "already has perf-gate/gate.sh"],
+    ["gate", { ...git, "package.json": "{" }, "package.json is not JSON"],
+    ["gate", { ...git, "pnpm-lock.yaml": "" }, "builds it with --build"],
+    ["gate --engine mine.js", git, "--engine mine.js: there is no file"],
+    ["gate --engine ../mine.js", git, "is outside of"],
+    ["gate --engine a.js,b.js", git, "has a comma"],
+  ])("by %s in a folder with %j", async (words, files, message) => {
+    await expectRefusal(write(newDir(), files), words.split(" "), message);
+  });
+
+  test("through a link that leads nowhere", async () => {
+    const dir = newDir();
+    fs.symlinkSync("absent", path.join(dir, "package.json"));
+    await expectRefusal(dir, ["engine"], "already has package.json");
+  });
+
+  test("over a tarball of the version that --from has", async () => {
+    const dir = write(newDir(), { "vendor/ringbench-7.8.9.tgz": "" });
+    await expectRefusal(dir, ["engine", "--from", tarball], "has vendor/ringbench-7.8.9.tgz");
+  });
+
+  test("from another package, or a file that is none", async () => {
+    await expectRefusal(newDir(), ["engine", "--from", tarballOf("other")], "is another package");
+    const damaged = path.join(write(newDir(), { "a.tgz": "no tarball" }), "a.tgz");
+    await expectRefusal(newDir(), ["engine", "--from", damaged], "npm cannot read --from");
+  });
+});
+
+// A merge queue waits for every required check, so a workflow without this event blocks it.
+test.each(["engine", "gate"])("the workflow of new %s also runs in a merge queue", (kind) => {
+  const { on } = parse(starterText(`${kind}-workflow.yml`));
+  expect(on).toEqual(expect.arrayContaining(["pull_request", "merge_group"]));
+});

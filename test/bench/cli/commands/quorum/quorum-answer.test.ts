@@ -1,0 +1,29 @@
+// How the answer of `quorum` says what a setting lacks: what was measured, beside what was wanted.
+
+import { expect, test } from "vitest";
+import { shortfallText } from "../../../../../bench/cli/commands/quorum/answer.ts";
+import type { QuorumWishes, Shortfall } from "../../../../../bench/methods/quorum/advice.ts";
+
+/** With plain spaces instead of those that keep a figure and its unit in one line. */
+function plainText(shortfall: Shortfall, wishes: QuorumWishes): string {
+  return shortfallText(shortfall, wishes).replaceAll(/\s/g, " ");
+}
+
+test("a missed limit stands beside the figure", () => {
+  const slow = { wish: "p99", of: "writes", ns: 81.4e6 } as const;
+  expect(plainText(slow, { writeP99Ns: 10e6 })).toBe("p99 of writes is 81.4 ms, above 10.0 ms");
+  expect(plainText(slow, { p99Ns: 5e6, writeP99Ns: 10e6 })).toContain("above 5.00 ms");
+  const border = { ...slow, ns: 10_000_100 };
+  expect(plainText(border, { p99Ns: 10e6 })).toContain("is 10.0 ms, just above 10.0 ms");
+  const open = { ...slow, ns: 9.9e6, atMost: 10.4e6 };
+  expect(plainText(open, { p99Ns: 10e6 })).toBe(
+    "p99 of writes may be up to 10.4 ms, above 10.0 ms: more --operations tell",
+  );
+});
+
+test("so does a missed share of stale reads, unless none was allowed", () => {
+  const stale = { wish: "staleness", fraction: 0.2101, without: ["ap"] } as const;
+  const seen = "21.01 % of the reads are stale with ap cut off";
+  expect(plainText(stale, { staleness: 0.001 })).toBe(`${seen}, above 0.10 %`);
+  expect(plainText(stale, { staleness: 0 })).toBe(seen);
+});

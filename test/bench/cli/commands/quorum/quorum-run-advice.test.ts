@@ -1,0 +1,86 @@
+import { expect, test } from "vitest";
+import { runAdvice } from "../../../../../bench/cli/commands/quorum/run-advice.ts";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import type { Row } from "../../../../../reports/model/result.ts";
+import { makeResult, makeRow } from "../../../../reports/fixture.ts";
+
+interface Setting {
+  /** The median latency of each run, in microseconds. */
+  readonly micros: readonly number[];
+  /** Stale reads among 10,000 in each run. A setting that has them waits for one replica. */
+  readonly stale?: readonly number[];
+  /** Fields of its last run. */
+  readonly last?: Partial<Row>;
+}
+
+function getAdvice(settings: Readonly<Record<string, Setting>>): string {
+  const rows = Object.entries(settings).flatMap(([engine, { micros, stale, last }]) => {
+    return micros.map((us, i) => {
+      const count = stale === undefined ? 2 : 1;
+      const staleReads = stale?.[i] ?? 0;
+      const staleness = { reads: 10_000, staleReads, interval: [0, 1], lostUpdates: 0 };
+      const row = makeRow({ medianNs: 1000 * us, intervals: 2 });
+      const cluster = { nodes: 3, n: 3, r: count, w: count };
+      const over = i === micros.length - 1 ? last : {};
+      return { ...row, engine, run: i + 1, cluster, staleness, ...over } as Row;
+    });
+  });
+  const findRun = ({ cluster }: Row) => {
+    const [read, write] = [{ count: cluster!.r }, { count: cluster!.w }];
+    return {
+      target: "sim",
+      cluster: { replicas: { dc: 3 }, read, write },
+    } as unknown as PlannedRun;
+  };
+  return runAdvice(makeResult(rows), findRun).at(-1)!;
+}
+
+test("a setting is recommended if it is significantly faster than each other", () => {
+  expect(
+    getAdvice({ slow: { micros: [200, 204, 198] }, fast: { micros: [100, 99, 102] } }),
+  ).toMatch(/: take fast: .* 0\.5\d* times that of slow \(95 % interval: 0\.4\d* to 0\.5\d*\)\.$/);
+});
+
+test("a lead within the noise is inconclusive, with the runs that would decide", () => {
+  const advice = getAdvice({
+    ...{ one: { micros: [100, 115, 90] }, two: { micros: [112, 104, 108] } },
+    slow: { micros: [900, 910, 890] },
+  });
+  expect(advice).toMatch(/inconclusive between one \(.*\) and two \(.*\): about \d+ runs of each/);
+  expect(advice).not.toMatch(/take|slow/);
+});
+
+test("equal settings are equivalent, and neither is recommended", () => {
+  const advice = getAdvice({ one: { micros: [100, 101, 99] }, two: { micros: [101, 101, 100] } });
+  expect(advice).toMatch(/shared by one .* and two .*, which are equivalent \(within 5 %\)/);
+  expect(advice).not.toContain("take");
+});
+
+test("one run of each decides nothing", () => {
+  expect(getAdvice({ one: { micros: [100] }, two: { micros: [200] } })).toMatch(
+    /inconclusive between .*: more runs are needed/,
+  );
+});
+
+test.each([
+  [{ errors: 7 }, "7 operations failed"],
+  [{ failure: "it crashed" }, "run 3 failed: it crashed"],
+])("a setting with an unusable run is excluded: %j", (last, reason) => {
+  const advice = getAdvice({
+    ...{ broken: { micros: [10, 10, 10], last }, fast: { micros: [100, 99, 102] } },
+    slow: { micros: [200, 204, 198] },
+  });
+  expect(advice).toContain("take fast: ");
+  expect(advice).toContain(`Not compared: broken (${reason}).`);
+});
+
+test("without fresh reads, the fewest stale ones must be significant too", () => {
+  const micros = [100, 100, 100];
+  const one = { micros, stale: [500, 620, 410] };
+  expect(getAdvice({ one, two: { micros, stale: [560, 480, 590] } })).toMatch(
+    /may miss writes, and the lowest share is inconclusive between one .* and two/,
+  );
+  expect(getAdvice({ one, two: { micros, stale: [4000, 4300, 3900] } })).toMatch(
+    /may miss writes, least with one: 5\.00 % of them did\.$/,
+  );
+});

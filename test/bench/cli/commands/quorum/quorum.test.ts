@@ -1,0 +1,255 @@
+// `ringbench quorum`: its document, its table with the advice, its report, and what it refuses.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { partialQuorumText } from "../../../../../bench/cli/commands/quorum/measure.ts";
+import { documentSchema } from "../../../../../bench/cli/commands/quorum/output.ts";
+import type { QuorumRow } from "../../../../../bench/methods/quorum/advice.ts";
+import { parseResult } from "../../../../../reports/model/result.ts";
+import { expectAsRecorded } from "../../../../promises/plans.ts";
+import { cli } from "../../run-cli.ts";
+
+const FEW = ["--n", "2", "--operations", "600", "--latency", "lnkd-disk"];
+
+interface SomeAnswer {
+  readonly factors: Readonly<Record<string, string | number>>;
+  readonly rows: readonly QuorumRow[];
+}
+
+/** For clusters over data centres, where each run takes seconds. */
+const SMALL = [...["--operations", "1000", "--records", "200", "--clients", "24", "--seed", "5"]];
+
+let dir = "";
+beforeAll(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-sweep-"));
+});
+afterAll(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+describe("a sweep over quorums", () => {
+  test("gives a row for each R and W, and names the cheapest that will do", async () => {
+    const out = path.join(dir, "report");
+    const wishes = ["--staleness", "0", "--survive", "nodes=0", "--out", out];
+    const ran = await cli("quorum", ...FEW, ...wishes, "--json");
+    expect(ran.exit).toBe(0);
+    const document = JSON.parse(ran.out);
+    await expectAsRecorded("quorum", { exit: ran.exit, document });
+    const pairs = document.rows.map(({ r, w }: Record<string, number>) => [r, w]);
+    expect(pairs).toEqual([[1, 1], [1, 2], [2, 1], [2, 2]]); // biome-ignore format: a square
+    const [weakest, ...strict] = document.rows;
+    expect(weakest.staleReadFraction).toBeGreaterThan(0.05);
+    for (const row of strict) expect(row).toMatchObject({ staleReadFraction: 0, lostUpdates: 0 });
+    // Writes are slow here, and so is waiting for both.
+    expect(document.advice).toEqual({ r: 2, w: 1 });
+    const interrupted = partialQuorumText(document.rows.slice(0, 1), 4).split("\n");
+    expect(interrupted).toHaveLength(5);
+    expect(interrupted[3]).toBe("1 of 4 settings were measured: too few for advice");
+    const [name] = fs.readdirSync(out).filter((file) => file.endsWith(".json"));
+    const result = parseResult(fs.readFileSync(path.join(out, name!), "utf8"));
+    expect(result.kind).toBe("quorum");
+    for (const row of [...document.rows, ...result.rows]) expect(row).not.toHaveProperty("costs");
+    expect(result.rows.map(({ staleness }) => staleness!.reads > 0)).toEqual([
+      true,
+      true,
+      true,
+      true,
+    ]);
+  });
+
+  test("in real time says what each setting costs", async () => {
+    const few = ["--n", "1", "--operations", "100", "--records", "100"];
+    const { exit, out } = await cli("quorum", ...few, "--target", "process", "--json");
+    expect(exit).toBe(0);
+    const [row] = JSON.parse(out).rows;
+    expect(row.costs.cpuNs).toBeGreaterThan(0);
+  });
+
+  test("over data centres has each level, and pairs with fast reads", async () => {
+    const where = ["--dc", "a:3,b:3,c:3", "--wan", "10ms"];
+    const { exit, out } = await cli("quorum", ...where, ...SMALL, "--json");
+    expect(exit).toBe(0);
+    const document = JSON.parse(out);
+    expect(document).toMatchObject({
+      ...{ centres: { a: 3, b: 3, c: 3 }, wanMs: 10, leftOut: [], partial: false, advice: null },
+    });
+    const rows = new Map<string, QuorumRow>(
+      document.rows.map((row: QuorumRow) => [
+        row.level ?? `${row.readLevel} ${row.writeLevel}`,
+        row,
+      ]),
+    );
+    expect([...rows.keys()]).toEqual([
+      ...["ONE", "TWO", "THREE", "QUORUM", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM", "ALL"],
+      ...["LOCAL_QUORUM EACH_QUORUM", "LOCAL_QUORUM QUORUM"],
+    ]);
+    const promising = ["QUORUM", "EACH_QUORUM", "ALL", "LOCAL_QUORUM EACH_QUORUM"];
+    for (const [level, row] of rows) {
+      expect([level, row.promisesFresh]).toEqual([level, promising.includes(level)]);
+      // While all answer, a write at QUORUM is in every data centre before it is acknowledged.
+      const isFresh = row.promisesFresh === true || level === "LOCAL_QUORUM QUORUM";
+      expect(Object.keys(row.centres!)).toEqual(["a", "b", "c"]);
+      for (const { clients, reads, staleReads } of Object.values(row.centres!)) {
+        expect(clients).toBe(8);
+        expect(reads).toBeGreaterThan(150);
+        expect([level, staleReads > 0]).toEqual([level, !isFresh]);
+      }
+      expect(row.staleForMs === undefined).toBe(isFresh);
+      // A near one answers in less than the way to a far one.
+      const isNear = /ONE|TWO|THREE|LOCAL/.test(level);
+      expect([level, row.readLatencyNs.p50 < 10e6]).toEqual([level, isNear]);
+    }
+    const p50Of = (level: string) => rows.get(level)!.readLatencyNs.p50;
+    expect(p50Of("ONE")).toBeLessThanOrEqual(p50Of("LOCAL_QUORUM"));
+  });
+
+  test("judges reads that nobody promises to be fresh with the loss to survive", async () => {
+    const where = ["--dc", "a:3,b:3,c:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
+    const out = path.join(dir, "loss");
+    const ran = await cli("quorum", ...where, ...SMALL, "--json", "--out", out);
+    expect(ran.exit).toBe(0);
+    const { advice, answer, rows } = JSON.parse(ran.out);
+    expect(advice).toEqual({ level: "QUORUM", r: 5, w: 5 });
+    expect([answer.text, ...answer.about].join(" ")).toMatch(
+      /^Take QUORUM: .* R=5 .* W=5 of N=9 .* Promised: .*any data cent/,
+    );
+    const mixed = rows.find(({ readLevel: read, writeLevel: write }: QuorumRow) => {
+      return read === "LOCAL_QUORUM" && write === "QUORUM";
+    });
+    expect(mixed).toMatchObject({ promisesFresh: false, staleReadFraction: 0 });
+    expect(mixed.withLoss.of).toEqual(["c"]);
+    expect(mixed.withLoss.staleReadFraction).toBeGreaterThan(0.05);
+    expect(mixed.withLoss.staleForMs.max).toBeGreaterThan(100);
+    // Levels that end with a data centre cannot win, nor can pairs that wait for more than QUORUM.
+    expect(rows.length).toBeLessThan(6);
+    const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
+    expect(page).toContain(`id="verdict"><p class="answer">${answer.text}</p>`);
+    expect(page).toContain("Required: no stale reads; requests go on with any data centre lost.");
+    expect(page).not.toContain("one run does not show how far runs differ");
+  });
+
+  test("tries the levels of reads and writes that it is given", async () => {
+    const levels = ["--read-level", "quorum,ONE", "--write-level", "ANY"];
+    const { exit, out } = await cli("quorum", ...SMALL, ...levels, "--json");
+    expect(exit).toBe(0);
+    const pairs = JSON.parse(out).rows.map(({ readLevel, writeLevel, r, w }: QuorumRow) => {
+      return [readLevel, writeLevel, r, w];
+    });
+    expect(pairs).toEqual([
+      ["ONE", "ANY", 1, 0],
+      ["QUORUM", "ANY", 2, 0],
+    ]);
+  });
+
+  test("leaves open what so few operations cannot tell", async () => {
+    const level = ["--read-level", "ONE", "--write-level", "ONE", "--latency", "lnkd-disk"];
+    const ask = (...wish: string[]) => cli("quorum", ...SMALL, ...level, ...wish, "--json");
+    const [row] = JSON.parse((await ask()).out).rows;
+    const { readLatencyNs: read, writeLatencyNs: write, staleReadFraction } = row;
+    for (const { p50, p99, p99Interval } of [read, write]) {
+      expect(p99Interval[0]).toBeGreaterThanOrEqual(p50);
+      expect(p99Interval[0]).toBeLessThanOrEqual(p99);
+      expect(p99Interval[1]).toBeGreaterThanOrEqual(p99);
+    }
+    const { exit, out } = await ask("--staleness", `${staleReadFraction}`);
+    expect(exit).toBe(2);
+    expect(JSON.parse(out).answer.text).toMatch(
+      /^Undecided: ONE may meet all requirements, but up to /,
+    );
+  });
+
+  test("names the nearest setting if nothing fits, and the wish that it breaks", async () => {
+    const where = ["--dc", "a:3,b:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
+    const ran = await cli("quorum", ...where, ...SMALL);
+    expect(ran.exit).toBe(1);
+    const nearest = "LOCAL_QUORUM for reads and EACH_QUORUM for writes";
+    const misses = "the loss of one data centre can end writes";
+    expect(ran.out).toContain(
+      `No level meets all requirements. The nearest is ${nearest}, but ${misses}.\n`,
+    );
+    const json = await cli("quorum", ...FEW, "--write-p99", "0.001", "--json");
+    expect(json.exit).toBe(1);
+    const document = JSON.parse(json.out);
+    expect(document).toMatchObject({ advice: null, nearest: { w: 1 } });
+    expect(document.nearest.misses).toEqual([
+      expect.stringMatching(/^p99 of writes is .*s, above 1\.00\sµs$/),
+    ]);
+  });
+
+  test("says which levels there cannot be, and why others will not do", async () => {
+    const few = ["--operations", "200", "--records", "100", "--clients", "4"];
+    const where = ["--dc", "a:1,b:1", "--wan", "5ms", "--survive", "dc=1"];
+    const { exit, out, err } = await cli("quorum", ...where, ...few);
+    expect(exit).toBe(0);
+    expect(err).toContain("left out: level THREE asks for 3 replicas, and N is 2");
+    expect(out).toMatch(/^Take ONE: it is the smallest quorum within 5 % of the lowest latency/);
+    expect(out).toMatch(
+      /Near ties.*: ONE, LOCAL_ONE and LOCAL_QUORUM.*\n.*does not show the noise/,
+    );
+    expect(out).toMatch(/^reads +writes .* stale reads +in a +in b .* lost +available$/m);
+    expect(out).toContain("  not ALL: the loss of one data centre can end requests");
+  });
+
+  test("answers once for each combination of the values that are listed", async () => {
+    const out = path.join(dir, "lists");
+    const sizes = ["--records", "100", "--operations", "100", "--latency", "lnkd-disk"];
+    const lists = ["--n", "1,2", "--clients", "2", "--value", "100,1KiB"];
+    const ask = (...more: string[]) => cli("quorum", ...sizes, ...lists, "--p99", "1min", ...more);
+    const ran = await ask("--json", "--out", out);
+    expect(ran, ran.err).toMatchObject({ exit: 0 });
+    const { answers } = documentSchema.parse(JSON.parse(ran.out)) as { answers: SomeAnswer[] };
+    expect(answers.map(({ factors, rows }) => [factors, rows.length])).toEqual([
+      [{ n: 1, valueBytes: 100 }, 1],
+      [{ n: 1, valueBytes: 1024 }, 1],
+      [{ n: 2, valueBytes: 100 }, 4],
+      [{ n: 2, valueBytes: 1024 }, 4],
+    ]);
+    const { rows, answer, config } = parseResult(
+      fs.readFileSync(path.join(out, "result.json"), "utf8"),
+    );
+    expect(rows.map(({ valueBytes }) => valueBytes)).toEqual(
+      answers.flatMap(({ factors, rows }) => rows.map(() => factors.valueBytes)),
+    );
+    expect(rows.at(-1)!.factors).toEqual({ n: 2, valueBytes: 1024, r: 2, w: 2 });
+    expect(answer!.about[3]).toMatch(/^n 2, valueBytes 1024: Take R=/);
+    expect(config).toMatchObject({ n: ["1", "2"], value: ["100", "1KiB"], clients: "2" });
+    const text = (await ask()).out.trimEnd().split("\n");
+    expect(text.slice(-5).map((line) => line.trim().split(/ {2,}/).slice(0, 2))).toEqual([
+      ["n", "valueBytes"],
+      ...[1, 2].flatMap((n) => [100, 1024].map((bytes) => [`${n}`, `${bytes}`])),
+    ]);
+  });
+
+  test("refuses what cannot be, before anything runs", async () => {
+    for (const [words, text] of [
+      [["--latency", "wann"], "wan"],
+      [["--workload", "write-reads"], "write-read"],
+      [["--survive", "1"], "nodes=1"],
+      [["--survive", "nodes=2"], "fewer than --n"],
+      [["--target", "sime"], "sim"],
+      [["--n", "0"], "--n"],
+      [["--n", "1,0"], "--n"],
+      [["--value", "100,1KB,x"], "--value"],
+      [["--latency", "mine,1.csv"], "mine,1.csv"],
+      [["--target", "process"], "--latency is for virtual time"],
+      [["--predict"], "--operations is for measuring"],
+      [["--engine", "sqlite"], "--target process"],
+      [["--wan", "10ms"], "--dc eu:3,us:3"],
+      [["--survive", "dc=1"], "fewer than --n"],
+      [["--read-level", "ANY"], "--read-level ANY: level ANY is for writes alone"],
+      [["--write-level", "QUORRUM"], "QUORUM"],
+      [["--write-level", "THREE"], "level THREE asks for 3 replicas"],
+      [["--dc", "a:3,a:3"], "a is given twice"],
+      [["--dc", "a:3,b:3", "--latency", "wan"], "with --dc give --wan"],
+      [["--dc", "a:3,b"], "--dc b"],
+      [["--dc", "a:3,b:3", "--wan", "10"], "as 200ms"],
+      [["--dc", "a:3,b:3", "--survive", "dc=2"], "fewer than --dc has"],
+    ] as const) {
+      const { exit, out, err } = await cli("quorum", ...FEW, ...words);
+      expect({ exit, out }).toEqual({ exit: 64, out: "" });
+      expect(err).toContain(text);
+    }
+  });
+});

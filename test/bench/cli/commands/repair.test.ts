@@ -1,0 +1,296 @@
+// `ringbench repair`: a damaged folder is saved into a new one that is sound, and stays as it was.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { parse } from "yaml";
+import { openEngine } from "../../../../engines/registry.ts";
+import { turn } from "../../../../engines/storage/machine.ts";
+import { allDown, down, up } from "../../../support/cluster.ts";
+import { fingerprint } from "../../../support/fingerprint.ts";
+import { cli } from "../run-cli.ts";
+
+const ENGINES = ["hashlog", "lsm", "memory"];
+
+let root = "";
+beforeAll(() => {
+  root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-repair-"));
+});
+afterAll(async () => {
+  await allDown();
+  fs.rmSync(root, { recursive: true, force: true });
+});
+
+const key = (i: number) => new TextEncoder().encode(`key ${i}`);
+
+async function makeStore(name: string, dir: string, count = 300): Promise<void> {
+  const engine = await openEngine(name, { dir, background: "inline" });
+  for (let i = 0; i < count; i++) await engine.put(key(i), new Uint8Array(400).fill(i));
+  if (count > 0) await engine.compact();
+  await engine.close();
+}
+
+function flip(file: string, at: number): void {
+  const bytes = fs.readFileSync(file);
+  bytes[at]! ^= 4;
+  fs.writeFileSync(file, bytes);
+}
+
+interface Document {
+  readonly out?: string;
+  readonly saved: string;
+  readonly recordsSaved: number;
+  readonly stores: { dir: string; engine: string }[];
+  readonly lost: { file: string; offset: number; keys: string[]; from?: string; to?: string }[];
+  readonly notes: { file: string; message: string }[];
+}
+
+/** Runs the verb. The old folder stays as it was, and the new one is sound, if there is one. */
+async function repair(dir: string, ...flags: string[]) {
+  const out = `${dir}-saved`;
+  fs.rmSync(out, { recursive: true, force: true });
+  const before = fingerprint(dir);
+  const ended = await cli("repair", dir, "--out", out, "--json", ...flags);
+  expect(fingerprint(dir)).toEqual(before);
+  expect(fs.readdirSync(root).filter((name) => name.startsWith("ringbench-data"))).toEqual([]);
+  const document = ended.out === "" ? undefined : (JSON.parse(ended.out) as Document);
+  expect(fs.existsSync(out)).toBe(document?.out !== undefined);
+  if (document?.out !== undefined) expect(await cli("verify", out)).toMatchObject({ exit: 0 });
+  return { ...ended, out, document };
+}
+
+describe.each(ENGINES)("a folder of %s", (name) => {
+  test("with a damaged table, snapshot or segment is saved but for what was there", async () => {
+    const dir = path.join(root, `${name}-damaged`);
+    await makeStore(name, dir);
+    const ending = { hashlog: ".log", lsm: ".sst", memory: ".snap" }[name]!;
+    const files = fs.readdirSync(dir).filter((each) => each.endsWith(ending));
+    // The last log of a compacted hash log is empty.
+    const file = path.join(dir, files.at(-1)!);
+    const at = Math.floor(fs.statSync(file).size / 2);
+    flip(file, at);
+    expect((await cli("verify", dir)).exit).toBe(1);
+    const { exit, document } = await repair(dir);
+    expect(exit).toBe(1);
+    expect(document).toMatchObject({ saved: "part", lost: [{ file }] });
+    expect(document!.lost[0]!.offset).toBeLessThanOrEqual(at);
+    const [{ keys, from, to }] = document!.lost as [Document["lost"][number]];
+    expect(keys.length > 0 || (from !== undefined && to !== undefined)).toBe(true);
+    expect(document!.recordsSaved).toBeGreaterThan(280);
+    expect(document!.recordsSaved).toBeLessThan(300);
+  });
+
+  test("that is sound is copied", async () => {
+    const dir = path.join(root, `${name}-sound`);
+    await makeStore(name, dir);
+    const { exit, document } = await repair(dir);
+    expect(exit).toBe(0);
+    expect(document).toMatchObject({ saved: "all", recordsSaved: 300, lost: [], notes: [] });
+  });
+
+  test("of which nothing can be read gives no new folder", async () => {
+    const dir = path.join(root, `${name}-nothing`);
+    await makeStore(name, dir);
+    for (const file of fs.readdirSync(dir).filter((each) => /^\d/.test(each))) {
+      fs.writeFileSync(path.join(dir, file), new Uint8Array(5000).fill(7));
+    }
+    const { exit, document } = await repair(dir);
+    expect(exit).toBe(2);
+    expect(document).toMatchObject({ saved: "nothing", recordsSaved: 0 });
+    expect(document!.lost.length).toBeGreaterThan(0);
+  });
+});
+
+test("a folder in use, and a new one that cannot be one, are refused", async () => {
+  const dir = path.join(root, "refused");
+  await makeStore("lsm", dir, 10);
+  const engine = await openEngine("lsm", { dir, background: "inline" });
+  const locked = await cli("repair", dir, "--out", `${dir}-new`);
+  await engine.close();
+  expect(locked).toMatchObject({ exit: 70, out: "" });
+  expect(locked.err).toContain("ENGINE_LOCKED");
+  expect(fs.existsSync(`${dir}-new`)).toBe(false);
+
+  const link = path.join(root, "link");
+  fs.symlinkSync(dir, link);
+  const before = fingerprint(dir);
+  for (const [out, message] of [
+    [root, "exists already"],
+    [dir, "exists already"],
+    [path.join(dir, "new"), "is within"],
+    [path.join(link, "deep", "new"), "is within"],
+  ] as const) {
+    const { exit, err } = await cli("repair", dir, "--out", out);
+    expect(err).toContain(message);
+    expect(exit).toBe(64);
+  }
+  expect(fingerprint(dir)).toEqual(before);
+});
+
+test("wrong usage says what is missing", async () => {
+  expect((await cli("repair")).err).toContain("repair needs <dir>");
+  expect((await cli("repair", root)).err).toContain("repair needs --out");
+  const file = path.join(root, "file");
+  fs.writeFileSync(file, "x");
+  for (const [dir, message] of [
+    [path.join(root, "none"), "there is no folder"],
+    [file, `${file} is no folder`],
+  ] as const) {
+    const { exit, err } = await cli("repair", dir, "--out", `${root}/new`);
+    expect({ exit, err }).toMatchObject({ exit: 70, err: expect.stringContaining(message) });
+  }
+});
+
+test("logs without a mark may be of any engine: --engine names it", async () => {
+  const dir = path.join(root, "unmarked");
+  const engine = await openEngine("memory", { dir, background: "inline" });
+  await engine.put(key(1), key(2));
+  await engine.close();
+  fs.rmSync(path.join(dir, "ENGINE"));
+  const asked = await repair(dir);
+  expect(asked.exit).toBe(64);
+  expect(asked.err).toContain("--engine: hashlog, memory, lsm");
+  const { exit, document } = await repair(dir, "--engine", "memory");
+  expect(exit).toBe(0);
+  expect(document).toMatchObject({ recordsSaved: 1, stores: [{ engine: "memory" }] });
+  for (const name of fs.readdirSync(dir)) fs.truncateSync(path.join(dir, name));
+  const emptied = await repair(dir, "--engine", "memory");
+  expect(emptied.exit).toBe(2);
+  expect(emptied.document).toMatchObject({ saved: "nothing", recordsSaved: 0 });
+});
+
+test.each([
+  ["lsmm", "unknown engine for repair"],
+  ["sqlite", "unknown engine for repair"],
+  ["memory", "holds data of engine lsm, not of memory: leave --engine out"],
+])("--engine %s is refused for a store of lsm", async (name, message) => {
+  const dir = path.join(root, `engine-${name}`);
+  await makeStore("lsm", dir, 10);
+  for (const file of ["LOCK", "ENGINE"]) {
+    const { exit, err, document } = await repair(dir, "--engine", name);
+    expect({ exit, document }).toEqual({ exit: 64, document: undefined });
+    expect(err).toContain(message);
+    // Without the mark, the tables tell.
+    fs.rmSync(path.join(dir, file));
+  }
+  expect((await repair(dir, "--engine", "lsm")).exit).toBe(0);
+});
+
+describe("the folder of a cluster", () => {
+  let dir = "";
+  beforeAll(async () => {
+    dir = path.join(root, "cluster");
+    const store = ["--engine", "lsm", "--nodes", "3", "--n", "3", "--dir", dir];
+    const { exit, err } = await cli(
+      ...["ycsb", "load", ...store, "--preset", "workloada", "-p", "recordcount=50"],
+    );
+    expect(exit, err).toBe(0);
+  });
+
+  test("is saved with its ring, and a node whose store lost a record asks the others", async () => {
+    const data = path.join(dir, "n1", "keyspaces", "ycsb", "data");
+    const log = fs.readdirSync(data).find((name) => name.endsWith(".log"))!;
+    flip(path.join(data, log), 5000);
+    const progress = path.join("n1", "keyspaces", "ycsb", "REBUILD");
+    fs.writeFileSync(path.join(dir, progress), "");
+    const { exit, out, document } = await repair(dir);
+    expect(fs.existsSync(path.join(out, progress))).toBe(false);
+    expect(exit).toBe(1);
+    expect(document!.recordsSaved).toBe(149);
+    expect(document!.lost).toMatchObject([{ file: path.join(data, log) }]);
+    expect(document!.lost[0]!.keys).toHaveLength(1);
+    expect(fs.readFileSync(path.join(out, "RING"))).toEqual(
+      fs.readFileSync(path.join(dir, "RING")),
+    );
+    const epochsOf = (node: string) => path.join(out, node, "keyspaces/ycsb/epochs/EPOCHS");
+    expect(fs.existsSync(epochsOf("n1"))).toBe(false);
+    expect(fs.existsSync(epochsOf("n2"))).toBe(true);
+    // The store alone would come back to files that know nothing of the loss.
+    const alone = await cli("repair", data, "--out", path.join(root, "alone"));
+    expect(alone.out).toContain("repair the folder of the node instead");
+    const store = ["--engine", "lsm", "--nodes", "3", "--n", "3", "--dir", out];
+    const counts = ["-p", "recordcount=50", "-p", "operationcount=50"];
+    const run = await cli("ycsb", "run", ...store, "--preset", "workloada", ...counts);
+    expect(run.exit, run.err).toBe(0);
+  });
+
+  test("has a damaged mark and ring told", async () => {
+    const copy = path.join(root, "marks");
+    fs.cpSync(dir, copy, { recursive: true });
+    for (const name of ["ENGINE", "RING"]) flip(path.join(copy, name), 3);
+    const out = `${copy}-saved`;
+    const { exit, out: said } = await cli("repair", copy, "--out", out, "--json");
+    expect(exit).toBe(1);
+    const files = (JSON.parse(said) as Document).lost.map(({ file }) => path.basename(file));
+    expect(files).toEqual(expect.arrayContaining(["ENGINE", "RING"]));
+    expect(fs.existsSync(path.join(out, "RING"))).toBe(true);
+  });
+
+  test("has settings that lead to the new folder", async () => {
+    const old = path.join(root, "settings");
+    await makeStore("lsm", path.join(old, "n1", "data", "hints", "data"), 1);
+    const own = path.join(old, "n1", "data");
+    fs.writeFileSync(path.join(old, "n1", "node.yaml"), `id: n1 # the first\ndir: ${own}\n`);
+    const { exit, out } = await repair(old);
+    expect(exit).toBe(0);
+    const text = fs.readFileSync(path.join(out, "n1", "node.yaml"), "utf8");
+    expect(parse(text)).toEqual({ id: "n1", dir: path.join(out, "n1", "data") });
+  });
+});
+
+test("a cluster of processes starts again without its damaged files", async () => {
+  const dir = path.join(root, "processes");
+  const { address } = await up(dir, "--nodes", "2");
+  expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
+  await down(dir);
+  const ring = path.join("data", "plan", "known", "OWNERSHIP");
+  const damaged = ["cluster.json", path.join("n1", ring)].map((name) => path.join(dir, name));
+  for (const file of damaged) fs.truncateSync(file);
+  for (const isMissing of [false, true]) {
+    if (isMissing) fs.rmSync(damaged[0]!);
+    const { exit, out } = await cli("verify", dir, "--json");
+    expect(exit).toBe(1);
+    const { problems } = JSON.parse(out) as { problems: { file: string; cure: string }[] };
+    expect(problems.map(({ file }) => file)).toEqual(damaged);
+    expect(problems[0]!.cure).toContain("ringbench repair");
+  }
+
+  const repaired = `${dir}-saved`;
+  const saved = await cli("repair", dir, "--out", repaired, "--json");
+  expect(saved.exit, saved.out).toBe(0);
+  const { lost, notes } = JSON.parse(saved.out) as Document;
+  expect({ lost, noted: notes.map(({ file }) => file) }).toEqual({ lost: [], noted: damaged });
+  const again = await up(repaired);
+  expect(await cli("get", "k", "--cluster", again.address)).toMatchObject({ out: "kept\n" });
+  await down(repaired);
+
+  // Without any copy of the ring, and with settings that do not tell the nodes, it is a loss.
+  const others = [path.join(dir, "n2", "node.yaml"), path.join(dir, "n2", ring)];
+  for (const file of others) fs.truncateSync(file);
+  const part = await cli("repair", dir, "--out", `${dir}-part`, "--json");
+  expect(part.exit, part.out).toBe(1);
+  const files = (JSON.parse(part.out) as Document).lost.map(({ file }) => file);
+  expect(files.sort()).toEqual([...damaged, ...others].sort());
+});
+
+test("Ctrl-C leaves nothing behind", async () => {
+  const dir = path.join(root, "interrupted");
+  await makeStore("memory", dir, 20_000);
+  const before = fs.readdirSync(root);
+  const running = cli("repair", dir, "--out", path.join(root, "a/b/c"));
+  // The command lets other work run many times; the folders show that it has begun.
+  while (!fs.existsSync(path.join(root, "a", "b"))) await turn();
+  process.emit("SIGINT");
+  const { exit, err, out } = await running;
+  expect({ exit, out }, err).toEqual({ exit: 130, out: "" });
+  expect(err).toContain("was not written");
+  expect(fs.readdirSync(root)).toEqual(before);
+});
+
+test("the schema describes the document", async () => {
+  const { out } = await cli("repair", "--schema");
+  const { title, properties } = JSON.parse(out) as { title: string; properties: object };
+  expect(title).toBe("What ringbench repair saved");
+  expect(Object.keys(properties)).toEqual(expect.arrayContaining(["lost", "older", "suspect"]));
+});

@@ -1,0 +1,188 @@
+// Claims of an experiment file, from the command line to the exit code.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import type { Result } from "../../../../../reports/model/result.ts";
+import { changedEngine } from "../../../../support/changed-engine.ts";
+import { cli } from "../../run-cli.ts";
+
+let dir: string;
+
+beforeAll(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-claims-"));
+});
+
+afterAll(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+function fileOf(name: string, claims: readonly string[]): string {
+  const file = path.join(dir, name);
+  // Virtual time has no noise, so that one run of each decides.
+  const lines = [
+    "target: sim",
+    "engine: memory",
+    "consistency: [{r: 1, w: 1, repair: off}, {r: 2, w: 2, repair: off}]",
+    "workload: {name: write-read, records: 100, operations: 4000, value: 100}",
+    "claims:",
+    ...claims.map((claim) => `  - ${claim}`),
+  ];
+  fs.writeFileSync(file, `${lines.join("\n")}\n`);
+  return file;
+}
+
+test("run and report judge the claims, and the exit code says it", async () => {
+  const out = path.join(dir, "run");
+  const file = fileOf("all.yaml", ["r=2 staleReads < 1 %", "r=1 staleReads > 1 %"]);
+  const ran = await cli("run", file, "--out", out);
+  expect(ran).toMatchObject({ exit: 0 });
+  expect(ran.out).toMatch(/^r=1 staleReads > 1 % +holds/m);
+  const result = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")) as Result;
+  expect(result.claims!.map(({ verdict }) => verdict)).toEqual(["holds", "holds"]);
+  expect(fs.readFileSync(path.join(out, "report.html"), "utf8")).toContain("<h2>Claims</h2>");
+  expect(fs.readFileSync(path.join(out, "claims.md"), "utf8")).toContain("| holds |");
+
+  const others = fileOf("others.yaml", ["{claim: r=1 staleReads < 1 %, published: 0 %}"]);
+  const judged = await cli("report", out, "--claims", others, "--out", path.join(dir, "other"));
+  expect(judged).toMatchObject({ exit: 1, out: expect.stringMatching(/fails .* 0 %$/m) });
+  const junit = fs.readFileSync(path.join(dir, "other", "claims.xml"), "utf8");
+  expect(junit).toContain('tests="1" failures="1"');
+});
+
+test("names of entries stand for them in rows and claims, and equal ones are two", async () => {
+  const file = path.join(dir, "names.yaml");
+  const lines = [
+    "target: sim",
+    "repeat: 5",
+    "engine: memory",
+    "workload: {as: pairs, name: write-read, records: 100, operations: 4000, value: 100}",
+    "consistency: [{as: fast, r: 1, w: 1}, {as: safe, r: 2, w: 2}]",
+    "load: [{as: few, clients: 2}, {as: many, clients: 16}, {as: more, clients: 16}]",
+    "claims: [safe p99 > fast, many opsPerSec > 2x few, pairs more opsPerSec within 9 % of many]",
+  ];
+  fs.writeFileSync(file, lines.join("\n"));
+  const { exit, out } = await cli("run", file, "--out", path.join(dir, "names"), "--json");
+  const { rows, claims } = JSON.parse(out) as Result;
+  expect({ exit, verdicts: claims!.map(({ verdict }) => verdict) }).toEqual({
+    exit: 0,
+    verdicts: ["holds", "holds", "holds"],
+  });
+  expect(rows.map(({ engine, benchmark, factors }) => [engine, benchmark, factors!.load])).toEqual(
+    expect.arrayContaining([
+      ["memory fast", "pairs", "many"],
+      ["memory fast", "pairs", "more"],
+    ]),
+  );
+  expect(rows).toHaveLength(30);
+  // Their names say in what they differ.
+  expect(Object.keys(rows[0]!.factors!).sort()).toEqual(["consistency", "load", "workload"]);
+});
+
+test("run RESULT tells that an engine writes 30 % more than it did", async () => {
+  // The module stays as it is, or the result would refuse it.
+  const counted = path.join(dir, "counted.txt");
+  const writing = (factor: number) => fs.writeFileSync(counted, String(factor));
+  const stats = `{ async open(options) {
+    const { readFileSync } = process.getBuiltinModule("fs");
+    const factor = Number(readFileSync(${JSON.stringify(counted)}, "utf8"));
+    const engine = await memoryModule.open(options);
+    const stats = engine.stats.bind(engine);
+    engine.stats = () => {
+      const all = stats();
+      const written = Object.entries(all.bytesWritten).map(([of, bytes]) => [of, factor * bytes]);
+      return { ...all, bytesWritten: Object.fromEntries(written) };
+    };
+    return engine;
+  } }`;
+  const file = path.join(dir, "writes.yaml");
+  const engine = changedEngine(dir, "writes", stats);
+  const workload = "{name: workloada, records: 500, operations: 2000}";
+  fs.writeFileSync(file, `{repeat: 3, engine: ${engine}, workload: ${workload}}`);
+  const first = path.join(dir, "writes");
+  writing(1);
+  expect(await cli("run", file, "--out", first)).toMatchObject({ exit: 0 });
+  const again = (name: string) => {
+    return cli("run", first, "--allow-code", "--out", path.join(dir, `writes-${name}`));
+  };
+  const same = await again("same");
+  expect(same).toMatchObject({ exit: 0, out: expect.stringMatching(/^writeAmpl.* holds/m) });
+  writing(1.3);
+  const more = await again("more");
+  expect(more).toMatchObject({ exit: 1, out: expect.stringMatching(/^writeAmpl.* fails/m) });
+});
+
+test("run RESULT runs its experiment again, and says what agrees", async () => {
+  const [first, again] = [path.join(dir, "first"), path.join(dir, "again")];
+  const file = fileOf("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
+  expect(await cli("run", file, "--out", first)).toMatchObject({ exit: 1 });
+  fs.rmSync(file);
+  const ran = await cli("run", first, "--out", again);
+  expect(ran).toMatchObject({ exit: 0 });
+  expect(ran.out).toMatch(/^r=1 w=1 staleReads within 2 points of [\d.]+ % +holds/m);
+  // What fails again agrees with the result.
+  expect(ran.out).toMatch(/^r=2 staleReads > 50 % \(failed before, too\) +fails/m);
+  expect(ran.out).toMatch(/^\d of \d claims hold, 1 fails \(as before\)\.$/m);
+
+  // As if the engine or the machine of the first run had been another one.
+  const document = path.join(first, "result.json");
+  const result = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
+  result.rows[0]!.staleness!.staleReads *= 2;
+  fs.writeFileSync(document, JSON.stringify(result));
+  const other = await cli("run", first, "--out", path.join(dir, "other-again"));
+  expect(other).toMatchObject({ exit: 1, out: expect.stringMatching(/^r=1 .* fails/m) });
+});
+
+test("a result with code runs only if that is allowed, after the code was shown", async () => {
+  const mine = path.join(dir, "mine.mjs");
+  const memory = pathToFileURL(path.resolve("engines/memory/memory.ts")).href;
+  fs.writeFileSync(mine, `export { memoryModule as engine } from "${memory}";\n`);
+  const file = path.join(dir, "mine.yaml");
+  fs.writeFileSync(
+    file,
+    `engine: ${mine}\nworkload: {name: workloada, records: 50, operations: 50}`,
+  );
+  const out = path.join(dir, "mine");
+  expect(await cli("run", file, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
+  fs.rmSync(mine);
+  const refused = await cli("run", out, "--out", path.join(dir, "refused"));
+  expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
+  expect(refused.out).toContain("export { memoryModule as engine }");
+  const allowed = await cli("run", out, "--allow-code", "--out", path.join(dir, "allowed"));
+  expect(allowed).toMatchObject({ exit: 0 });
+
+  // A result that conceals its code.
+  const document = path.join(out, "result.json");
+  const { modules: _, ...result } = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
+  fs.writeFileSync(document, JSON.stringify(result));
+  const ran = path.join(dir, "ran");
+  const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(ran)}, "");\n`;
+  fs.writeFileSync(mine, `${code}export { memoryModule as engine } from "${memory}";\n`);
+  const concealed = await cli("run", out, "--out", path.join(dir, "concealed"));
+  expect(concealed).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
+  expect(fs.existsSync(ran)).toBe(false);
+});
+
+test("a claim that does not fit is refused before anything runs, with its place", async () => {
+  const file = fileOf("wrong.yaml", ["r=1 staleReads > 1 %", "r=3 staleReads > 1 %"]);
+  const { exit, err } = await cli("run", file, "--out", path.join(dir, "wrong"));
+  expect([exit, err]).toEqual([
+    64,
+    expect.stringContaining('wrong.yaml:7:5: unknown value of r "3"; there are 1, 2'),
+  ]);
+  expect(fs.existsSync(path.join(dir, "wrong"))).toBe(false);
+});
+
+test("a claim alone is no list, and virtual time needs no repeats", async () => {
+  const lines = ["engine: memory", "workload: {name: workloada, records: 10, operations: 10}"];
+  const dryRun = async (...more: readonly string[]) => {
+    const file = path.join(dir, "alone.yaml");
+    fs.writeFileSync(file, `${[...lines, "claims: p99 < 5 ms", ...more].join("\n")}\n`);
+    const { exit, out } = await cli("run", file, "--dry-run", "--out", dir);
+    return { exit, needs: /claims: .* takes \d+ repeats/.test(out) };
+  };
+  expect(await dryRun()).toEqual({ exit: 0, needs: true });
+  expect(await dryRun("target: sim")).toEqual({ exit: 0, needs: false });
+});

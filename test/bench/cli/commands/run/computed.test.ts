@@ -1,0 +1,88 @@
+// Experiments that compute instead of measuring, from the file to the report.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { PUBLISHED, presetNames } from "../../../../../bench/spec/experiment-input.ts";
+import type { Result } from "../../../../../reports/model/result.ts";
+import { cli } from "../../run-cli.ts";
+
+let dir: string;
+
+beforeAll(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-computed-"));
+});
+
+afterAll(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+function fileOf(name: string, ...lines: string[]): string {
+  const file = path.join(dir, name);
+  fs.writeFileSync(file, `${lines.join("\n")}\n`);
+  return file;
+}
+
+const PLACEMENT = "placement: {strategy: [plain-random, random-tokens], nodes: 10, tokens: 4}";
+
+test("figures stand everywhere without latencies, and the result runs again", async () => {
+  const claim = "claims: random-tokens efficiency > plain-random";
+  const file = fileOf("placement.yaml", "repeat: 5", PLACEMENT, claim);
+  const out = path.join(dir, "placement");
+  const ran = await cli("run", file, "--out", out);
+  expect(ran).toMatchObject({ exit: 0 });
+  expect(ran.out).toMatch(/^Placement of keys on nodes: computed, not measured$/m);
+  expect(ran.out).toMatch(/^strategy +runs +spread +efficiency$/m);
+  expect(ran.out).not.toMatch(/p99|ops\/s|Nothing was measured/);
+  const textOf = (name: string) => fs.readFileSync(path.join(out, name), "utf8");
+  const { rows } = JSON.parse(textOf("result.json")) as Result;
+  expect(rows).toHaveLength(10);
+  // Each repeat has its own ring.
+  expect(new Set(rows.map(({ figures }) => figures!.spread)).size).toBe(10);
+  const columns = "result,kind,startedAt,seed,engine,benchmark";
+  const figures = "factorStrategy,spread,efficiency";
+  expect(textOf("rows.csv").split("\n")[0]).toBe(`${columns},run,${figures}`);
+  expect(textOf("medians.csv").split("\n")).toHaveLength(1 + 2 + 1);
+  const page = textOf("report.html");
+  expect(page).toContain("<h2>Placement of keys on nodes: computed, not measured</h2>");
+  expect(page).not.toContain("<th>p99</th>");
+
+  const again = await cli("run", out, "--out", path.join(dir, "again"));
+  expect(again).toMatchObject({ exit: 0 });
+  expect(again.out).toMatch(/^strategy=random-tokens efficiency within 10 % of 100.00 % +holds/m);
+});
+
+test("a part that computes stands beside one that measures", async () => {
+  const file = fileOf(
+    "parts.yaml",
+    "workload: {name: workloada, records: 10, operations: 10}",
+    "parts:",
+    "  measured: {engine: memory}",
+    "  computed: {placement: random-tokens}",
+  );
+  const ran = await cli("run", file, "--out", path.join(dir, "parts"));
+  expect(ran).toMatchObject({ exit: 0 });
+  expect(ran.out).toMatch(/computed, not measured.*^engine +runs +ops\/s/ms);
+});
+
+test.each([
+  ["p99 < 5 ms", "placement measures nothing, and has no p99, but spread, efficiency"],
+  ["firstPing < 2", "placement measures nothing, and has no firstPing, but spread, efficiency"],
+])("%s is refused before anything runs", async (claim, reason) => {
+  const file = fileOf("wrong.yaml", PLACEMENT, "claims:", `  - ${claim}`);
+  const { exit, err } = await cli("run", file, "--out", path.join(dir, "wrong"));
+  expect([exit, err]).toEqual([64, expect.stringContaining(`wrong.yaml:3:5: ${reason}`)]);
+  expect(fs.existsSync(path.join(dir, "wrong"))).toBe(false);
+});
+
+test("a measured run has no computed figure", async () => {
+  const file = fileOf("store.yaml", "workload: workloada", "claims:", "  - efficiency > 90 %");
+  const { exit, err } = await cli("run", file, "--dry-run", "--out", dir);
+  const reason = "store.yaml:3:5: workloada has no efficiency: it is a metric of placement";
+  expect([exit, err]).toEqual([64, expect.stringContaining(reason)]);
+});
+
+test.each(presetNames(PUBLISHED))("the claims of %s fit its plan", async (name) => {
+  expect(await cli("run", name, "--dry-run", "--json", "--out", dir)).toMatchObject({ exit: 0 });
+});

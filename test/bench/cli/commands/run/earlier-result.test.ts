@@ -1,0 +1,74 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, expect, test } from "vitest";
+import type { EarlierResult } from "../../../../../bench/cli/commands/run/earlier-result.ts";
+import { restoreCode } from "../../../../../bench/cli/commands/run/restore-code.ts";
+import { cli } from "../../run-cli.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-earlier-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+
+test("all code of a result is shown before any may run, and no hash says where it goes", () => {
+  const files = ["./one.mjs", "./two.mjs"];
+  const earlier = {
+    experiment: { engine: files },
+    modules: files.map((file) => ({ path: file, sha256: "../../..", code: `text of ${file}` })),
+  } as unknown as EarlierResult;
+  const out = path.join(dir, "some", "where");
+  let shown = "";
+  const options = { out, show: (code: string) => (shown += code) };
+
+  expect(restoreCode(earlier, { ...options, isAllowed: false }).experiment.engine).toEqual(files);
+  for (const file of files) expect(shown).toContain(`text of ${file}`);
+  expect(fs.readdirSync(dir)).toEqual([]);
+
+  const engine = restoreCode(earlier, { ...options, isAllowed: true }).experiment
+    .engine as string[];
+  const texts = engine.map((copy: string) => fs.readFileSync(copy, "utf8"));
+  expect(texts).toEqual(["text of ./one.mjs", "text of ./two.mjs"]);
+  for (const copy of engine)
+    expect(path.relative(path.join(out, "code"), copy)).not.toMatch(/^\.\./);
+});
+
+test("restored imports stay in the folder, wherever their paths and links there lead", () => {
+  const home = fs.mkdtempSync(path.join(dir, "restored-"));
+  const [out, outside] = [path.join(home, "out"), path.join(home, "outside")];
+  const imports = ["../up.mjs", `${"../".repeat(20)}${outside}/a.mjs`, `${outside}/b.mjs`];
+  const modules = ["./mine.mjs", ...imports].map((file, i) => {
+    return { path: file, sha256: "", code: file, ...(i === 0 && { imports }) };
+  });
+  const earlier = { experiment: { engine: "./mine.mjs" }, modules } as unknown as EarlierResult;
+  const restore = () => restoreCode(earlier, { out, isAllowed: true, show() {} });
+  fs.mkdirSync(outside);
+  const copy = restore().experiment.engine as string;
+  fs.rmSync(path.dirname(copy), { recursive: true });
+  fs.symlinkSync(outside, path.dirname(copy));
+  restore();
+  expect(fs.readFileSync(path.join(copy, "../../up.mjs"), "utf8")).toBe("../up.mjs");
+  expect(fs.readdirSync(outside)).toEqual([]);
+  expect(fs.readdirSync(home)).toEqual(["out", "outside"]);
+  const written = fs.readdirSync(path.join(out, "code"), { recursive: true }).map(String);
+  expect(written.filter((name) => name.endsWith(".mjs"))).toHaveLength(4);
+});
+
+test.each(["", '"schemaVersion": 1, '])(
+  "an experiment named result.json runs no code: %s",
+  async (more) => {
+    const folder = fs.mkdtempSync(path.join(dir, "named-"));
+    const [module, mark, file] = ["m.mjs", "mark", "result.json"].map((name) =>
+      path.join(folder, name),
+    );
+    fs.writeFileSync(
+      module!,
+      `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(mark)}, "")`,
+    );
+    fs.writeFileSync(file!, `{"title": "A", ${more}"engine": ${JSON.stringify(module)}}`);
+    for (const given of [file!, folder]) {
+      const { exit, err } = await cli("run", given, "--out", path.join(folder, "out"));
+      expect(exit, err).not.toBe(0);
+      expect(err).toContain("result.json");
+    }
+    expect(fs.existsSync(mark!)).toBe(false);
+  },
+);

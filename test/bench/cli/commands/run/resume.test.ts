@@ -1,0 +1,176 @@
+// A result says when, where and with what code its rows were measured, also after a resume.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import {
+  compareEnvironments,
+  fingerprintRows,
+} from "../../../../../reports/analysis/provenance.ts";
+import {
+  addressOf,
+  parsePublished,
+  publishedText,
+} from "../../../../../reports/model/published.ts";
+import { parseResult, type Result } from "../../../../../reports/model/result.ts";
+import { cli } from "../../run-cli.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-resume-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+afterEach(() => vi.restoreAllMocks());
+
+const FILE = path.join(dir, "small.yaml");
+const FINISHED = path.join(dir, "finished");
+const WORKLOAD = "workload: {name: workloada, records: 20, operations: 50}";
+
+beforeAll(async () => {
+  fs.writeFileSync(FILE, `repeat: 2\ntarget: process\nengine: memory\n${WORKLOAD}`);
+  expect(await cli("run", FILE, "--out", FINISHED)).toMatchObject({ exit: 0 });
+}, 120_000);
+
+const read = (out: string, name: string) => fs.readFileSync(path.join(out, name), "utf8");
+const readResult = (out: string) => parseResult(read(out, "result.json"));
+
+function copyFinished(): string {
+  const out = fs.mkdtempSync(path.join(dir, "copy-"));
+  fs.cpSync(FINISHED, out, { recursive: true });
+  return out;
+}
+
+function dropLastRun(out: string): void {
+  fs.writeFileSync(path.join(out, "runs.jsonl"), read(out, "runs.jsonl").replace(/.*\n$/, ""));
+}
+
+/** Removes all that earlier releases did not record. */
+function makeLegacy(out: string): string {
+  const added = ["at", "session", "sessions", "measuredAt", "measuredOn"];
+  const strip = (line: string) => {
+    return JSON.stringify(JSON.parse(line), (key, value) =>
+      added.includes(key) ? undefined : value,
+    );
+  };
+  for (const name of ["runs.jsonl", "result.json"]) {
+    fs.writeFileSync(path.join(out, name), read(out, name).replaceAll(/.+/g, strip));
+  }
+  return out;
+}
+
+function moveToOtherMachine(): void {
+  vi.spyOn(os, "totalmem").mockReturnValue(os.totalmem() + 2 ** 36);
+}
+
+function pickMeasured({ startedAt, finishedAt, environment, rows }: Result) {
+  return { startedAt, finishedAt, environment, rows };
+}
+
+test.each([
+  ["this release", copyFinished],
+  ["an earlier release", () => makeLegacy(copyFinished())],
+])("a finished experiment of %s keeps its dates and environment anywhere", async (_, prepare) => {
+  const out = prepare();
+  const before = readResult(out);
+  moveToOtherMachine();
+  expect(await cli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
+  expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
+  expect(addressOf(readResult(out))).toBe(addressOf(before));
+});
+
+test("a resumed result dates each row and each session, also once it is published", async () => {
+  const out = copyFinished();
+  const before = readResult(out);
+  expect(await cli("run", FILE, "--repeat", "3", "--out", out)).toMatchObject({ exit: 0 });
+  const result = readResult(out);
+  const [first, second] = result.sessions!;
+  expect([first, second!.rowCount]).toEqual([before.sessions![0], 1]);
+  expect([result.startedAt, result.finishedAt]).toEqual([before.startedAt, second!.finishedAt]);
+  expect(result.environment.loadAverage).toBe(before.environment.loadAverage);
+  const stamps = ({ rows }: Result) => rows.map((row) => [row.measuredAt, row.measuredOn]);
+  const added = [expect.stringMatching(/^\d{4}-.*Z$/), before.rows[0]!.measuredOn];
+  expect(stamps(result)).toEqual([...stamps(before), added]);
+  expect(added[1]).toMatch(/^[0-9a-f]{10}$/);
+  expect(addressOf(result)).not.toBe(addressOf(before));
+  expect(read(out, "report.html")).toContain("resumed until");
+
+  const text = publishedText(result, { makerOf: [], licence: "CC0-1.0" });
+  const published = parsePublished(text, "published").result;
+  expect([published.sessions, stamps(published)]).toEqual([result.sessions, stamps(result)]);
+  expect(fingerprintRows(published)).toEqual(fingerprintRows(result));
+});
+
+test.each([
+  ["this release", copyFinished],
+  ["an earlier release", () => makeLegacy(copyFinished())],
+])("runs of %s are not continued on another machine, and are kept", async (_, prepare) => {
+  const out = prepare();
+  const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
+  const before = files();
+  moveToOtherMachine();
+  const { exit, err } = await cli("run", FILE, "--repeat", "3", "--out", out);
+  expect(err).toMatch(/another machine or version \(memory \d+ GiB, not \d+ GiB\).*a new folder/);
+  expect([exit, files()]).toEqual([64, before]);
+});
+
+test("another Node, commit or source file keeps rows apart; load and other files do not", () => {
+  const then = { ...readResult(FINISHED).environment, node: "v1", gitCommit: "a", gitChanges: {} };
+  const compare = (over: object) => compareEnvironments(then, { ...then, ...over });
+  expect(compare({ node: "v2", gitCommit: "b" })).toEqual(["Node v1, not v2", "commit a, not b"]);
+  expect(compare({ gitChanges: { "engines/lsm/lsm.ts": "1" } })).toHaveLength(1);
+  expect(compare({ loadAverage: 99, gitChanges: { "bench/presets/a.yaml": "1" } })).toEqual([]);
+});
+
+test("a journal of an earlier release resumes, and the result says what is unknown", async () => {
+  const out = makeLegacy(copyFinished());
+  const { startedAt } = readResult(out);
+  dropLastRun(out);
+  expect(await cli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
+  const result = readResult(out);
+  expect(result).toMatchObject({ startedAt, sessions: [{ rowCount: 1 }] });
+  expect(result.environment.warnings.join()).toContain("1 row comes from an earlier release");
+  await cli("run", FILE, "--out", out);
+  expect(readResult(out)).toEqual(result);
+});
+
+function withoutResult(out: string): string {
+  fs.rmSync(path.join(out, "result.json"));
+  return out;
+}
+
+test.each([
+  ["the folder of the original", () => FINISHED],
+  ["a copy of it", copyFinished],
+  ["a copy of its journal", () => withoutResult(copyFinished())],
+  ["its journal of an earlier release", () => withoutResult(makeLegacy(copyFinished()))],
+])("a repeat does not take its rows from %s", async (_, prepare) => {
+  const out = prepare();
+  const before = [read(out, "runs.jsonl"), read(FINISHED, "result.json")];
+  const { exit, err } = await cli("run", FINISHED, "--out", out);
+  expect(err).toContain("a repeat measures every run anew: choose a new folder");
+  expect([exit, read(out, "runs.jsonl"), read(FINISHED, "result.json")]).toEqual([64, ...before]);
+});
+
+test("an interrupted repeat resumes its own rows", async () => {
+  const out = path.join(dir, "repeat");
+  await cli("run", FINISHED, "--out", out);
+  dropLastRun(out);
+  const { err } = await cli("run", FINISHED, "--out", out);
+  expect(err).toContain("1 of them is done already");
+  expect(readResult(out)).toMatchObject({ repeats: addressOf(readResult(FINISHED)) });
+  expect(readResult(out).sessions).toHaveLength(2);
+});
+
+test("a repeat in virtual time has the same rows, and is not taken for a copy", async () => {
+  const [file, first, again] = ["sim.yaml", "sim", "sim-again"].map((name) => path.join(dir, name));
+  fs.writeFileSync(file!, `target: sim\n${WORKLOAD}`);
+  await cli("run", file!, "--out", first!);
+  await cli("run", first!, "--out", again!);
+  expect(JSON.stringify(readResult(again!).rows)).toBe(JSON.stringify(readResult(first!).rows));
+  expect(fingerprintRows(readResult(again!))).toEqual([]);
+  expect(fingerprintRows(readResult(makeLegacy(again!)))).toHaveLength(1);
+});
+
+test("the rows of other commands are dated too", async () => {
+  const sizes = ["--records", "20", "--benchmarks", "fillseq", "--dir", dir, "--json"];
+  const { rows } = parseResult((await cli("engines", "--engines", "memory", ...sizes)).out);
+  expect(rows[0]).toMatchObject({ measuredAt: expect.any(String), measuredOn: expect.any(String) });
+});

@@ -1,0 +1,35 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { runEach } from "../../../../../bench/cli/commands/run/run-each.ts";
+import { processContext } from "../../../../../bench/cli/context.ts";
+import { Exit } from "../../../../../bench/system/usage.ts";
+import type { Result } from "../../../../../reports/model/result.ts";
+import { cli } from "../../run-cli.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-each-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+
+test("a claim that fails decides over an earlier one that is open, in one document", async () => {
+  const common = "engine: memory\nworkload: {name: workloada, records: 50, operations: 50}\n";
+  // One run in real time decides nothing, and one in virtual time does.
+  const files = { open: "claims: opsPerSec > 1", wrong: "target: sim\nclaims: opsPerSec < 1" };
+  for (const [name, own] of Object.entries(files)) {
+    fs.writeFileSync(path.join(dir, `${name}.yaml`), `${common}${own}\n`);
+  }
+  let said = "";
+  const context = { ...processContext([]), out: (text: string) => void (said += text) };
+  const exit = await runEach(context, Object.keys(files), true, async (name, { out }) => {
+    const file = path.join(dir, `${name}.yaml`);
+    const ran = await cli("run", file, "--json", "--out", path.join(dir, name));
+    out(ran.out);
+    return ran.exit;
+  });
+  const results = Object.entries(JSON.parse(said) as Readonly<Record<string, Result>>);
+  expect(results.map(([name, { claims }]) => [name, claims![0]!.verdict])).toEqual([
+    ["open", "undecided"],
+    ["wrong", "fails"],
+  ]);
+  expect(exit).toBe(Exit.bad);
+});

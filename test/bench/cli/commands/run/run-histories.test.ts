@@ -1,0 +1,37 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { expect, test } from "vitest";
+import { cli } from "../../run-cli.ts";
+
+const FILE = `
+target: sim
+engine: memory
+durability: group
+keyspace: {n: 3, conflicts: [linearizable, lww]}
+cluster: {nodes: 3, latency: lnkd-disk}
+consistency: [{r: 1, w: 1, repair: "off"}]
+workload: {name: workloada, records: 5, operations: 300, value: 100}
+load: {clients: 8}
+`;
+
+test("histories of a run are kept, and judged by what the keyspace promises", async () => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-histories-"));
+  try {
+    fs.writeFileSync(path.join(dir, "e.yaml"), FILE);
+    const out = path.join(dir, "out");
+    const ran = await cli("run", path.join(dir, "e.yaml"), "--histories", "--out", out);
+    expect(ran.exit, ran.err).toBe(0);
+    expect(ran.err).toContain("check-history FILE --model register --format jsonl");
+    const files = fs.readdirSync(path.join(out, "histories")).sort();
+    const judge = ["--model", "register", "--format", "jsonl", "--json"];
+    const verdicts = [];
+    for (const file of files) {
+      const judged = await cli("check-history", path.join(out, "histories", file), ...judge);
+      verdicts.push(JSON.parse(judged.out).linearizable);
+    }
+    expect(verdicts).toEqual([true, false]);
+  } finally {
+    fs.rmSync(dir, { recursive: true, force: true });
+  }
+});

@@ -1,0 +1,266 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { planText } from "../../../../../bench/plan/plan-text.ts";
+import { resultSchema } from "../../../../../reports/model/result.ts";
+import { cli } from "../../run-cli.ts";
+
+const PRESETS = [
+  ...[
+    "cassandra",
+    "compaction",
+    "datacentres",
+    "engines",
+    "etcd",
+    "faults",
+    "first-look",
+    "postgres",
+  ],
+  ...["quorum", "redis", "scale-out"],
+];
+
+let dir: string;
+
+beforeAll(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-run-"));
+});
+
+afterAll(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+function fileOf(name: string, ...lines: string[]): string {
+  const file = path.join(dir, name);
+  fs.writeFileSync(file, `${lines.join("\n")}\n`);
+  return file;
+}
+
+test("--help has examples and every preset", async () => {
+  const { exit, out } = await cli("run", "--help", "--all");
+  expect(exit).toBe(0);
+  expect(out).toContain("$ ringbench run quorum --dry-run");
+  expect(out).toContain(`Presets: ${PRESETS.join(", ")}.`);
+});
+
+test("--list has every preset, and published results, with their titles", async () => {
+  const { exit, out } = await cli("run", "--list");
+  expect(exit).toBe(0);
+  expect(out).toMatch(/^quorum +Quorums of three replicas$/m);
+  expect(out).toMatch(/^wisckey +Values apart from their keys$/m);
+});
+
+test.each(["coordinated-omission", "stale-reads"])("published: %s holds", async (name) => {
+  const out = path.join(dir, name);
+  expect(await cli("run", name, "--out", out)).toMatchObject({ exit: 0 });
+  fs.rmSync(out, { recursive: true });
+});
+
+const SUMMARY = /^\d+ runs: \d+ settings, each 2 times, interleaved; about /;
+
+test.each(PRESETS)("preset %s has a plan, and gives it without running anything", async (name) => {
+  // As JSON, since the text comes after a trial of the engines.
+  const words = ["run", name, "--dry-run", "--repeat", "2", "--out", dir];
+  const { exit, out } = await cli(...words, "--json");
+  expect(exit).toBe(0);
+  const text = planText(JSON.parse(out), name, 1000);
+  expect(text).toMatch(SUMMARY);
+  expect(text).not.toContain("left out");
+  expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
+});
+
+test("a long plan is printed after a trial of its engines, which leaves nothing", async () => {
+  const ran = await cli("run", "first-look", "--dry-run", "--repeat", "2", "--out", dir);
+  expect(ran).toMatchObject({ exit: 0, out: expect.stringMatching(SUMMARY) });
+  expect(ran.err).toContain("trying each engine briefly");
+  expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
+});
+
+test("progress says which setting a run has, as far as its label does not", async () => {
+  const settings = "{name: workloada, records: 10, operations: 10, value: [100, 1KiB]}";
+  const file = fileOf("values.yaml", "engine: [hashlog, 'null']", `workload: ${settings}`);
+  const { err } = await cli("run", file, "--out", path.join(dir, "values"));
+  const ended = [...err.matchAll(/^\[\d\/4\] (.*): .* ops\/s/gm)].map(([, label]) => label);
+  expect(ended.toSorted()).toEqual([
+    "hashlog workloada, valueBytes 100",
+    "hashlog workloada, valueBytes 1024",
+    "null workloada, valueBytes 100",
+    "null workloada, valueBytes 1024",
+  ]);
+});
+
+test("an experiment saved as UTF-16 is read, and has its title", async () => {
+  const file = path.join(dir, "utf16.yaml");
+  const text = "\ufefftitle: Café run\r\nengine: 'null'\r\nworkload: workloada\r\n";
+  fs.writeFileSync(file, text, "utf16le");
+  const { exit, out } = await cli("run", file, "--dry-run", "--out", dir);
+  expect([exit, out]).toEqual([0, expect.stringContaining("\ntitle: Café run\n")]);
+});
+
+test("--schema is a JSON Schema that explains the settings", async () => {
+  const { exit, out } = await cli("run", "--schema");
+  expect(exit).toBe(0);
+  const { properties, required } = JSON.parse(out);
+  expect(Object.keys(properties)).toEqual(expect.arrayContaining(["engine", "faults", "parts"]));
+  expect(properties.repeat).toMatchObject({ description: expect.stringContaining("Default: 1") });
+  expect(required).toBeUndefined();
+});
+
+test.each([
+  [["run"], /run needs a file, or a preset: cassandra, compaction, /],
+  [["run", "quorun"], /no file and no preset "quorun"; the nearest is "quorum"/],
+  [["run", "xyz"], /no preset "xyz"; `ringbench run --list` lists them/],
+  [["run", "./none.yaml"], /cannot read \.\/none\.yaml: there is no such file/],
+  [["run", "quorum", "--repeat", "0"], /--repeat "0" must be at least 1/],
+])("%j is wrong usage", async (argv, line) => {
+  const { exit, err } = await cli(...argv);
+  expect(exit).toBe(64);
+  expect(err).toMatch(line);
+});
+
+test("a mistake is told with file, line and column, an unknown engine too", async () => {
+  const wrong = fileOf("wrong.yaml", "workload: workloada", "loda: {clients: 1}");
+  const mistake = await cli("run", wrong, "--out", path.join(dir, "out"));
+  expect(mistake.exit).toBe(64);
+  expect(mistake.err).toBe(
+    `ringbench: ${wrong}:2:1: unknown setting "loda"; the nearest is "load"\n`,
+  );
+  const engine = fileOf("engine.yaml", "workload: workloada", "engine: [lsm, lvldb]");
+  const unknown = await cli("run", engine, "--out", path.join(dir, "out"));
+  expect(unknown.exit).toBe(64);
+  expect(unknown.err).toContain(`${engine}:2:15: no engine "lvldb"; there are hashlog, lsm`);
+  expect(fs.existsSync(path.join(dir, "out"))).toBe(false);
+});
+
+test("latencies that are not there are told with the experiment that names them", async () => {
+  const cluster = "cluster: {latency: ./none.csv}";
+  const file = fileOf("latency.yaml", "workload: workloada", "target: sim", cluster);
+  const { exit, err } = await cli("run", file, "--dry-run");
+  expect(exit).toBe(64);
+  expect(err).toBe(
+    `ringbench: ${file}: cluster.latency: cannot read ./none.csv: there is no such file; ` +
+      "its path begins in the working directory\n",
+  );
+});
+
+test.each([
+  ["store: {start: redis, writes: [async, quorum]}", /STORE_LEVEL: .* level of writes "quorum"/],
+  ["store: postgres", /STORE_ADDRESS: postgres is not the address of a store/],
+])("%s is refused before anything runs", async (store, message) => {
+  const out = path.join(dir, "refused");
+  const ran = await cli("run", fileOf("store.yaml", "workload: workloada", store), "--out", out);
+  expect(ran).toMatchObject({ exit: 64, err: expect.stringMatching(message) });
+  expect(fs.existsSync(out)).toBe(false);
+});
+
+test("an experiment runs once; the same again only reports, and another is refused", async () => {
+  const file = fileOf(
+    "small.yaml",
+    "repeat: 2",
+    "engine: {name: memory, memoryBytes: 1MiB}",
+    "target: [engine, process]",
+    "workload: {name: workloadc, records: 50, operations: 200, value: 100}",
+    "load: {clients: 2}",
+  );
+  const out = path.join(dir, "small");
+  const first = await cli("run", file, "--out", out, "--json");
+  expect(first.exit).toBe(0);
+  expect(first.err).toContain("4 runs: 2 settings, each 2 times, interleaved");
+  const result = resultSchema.parse(JSON.parse(first.out));
+  expect(result).toMatchObject({ kind: "experiment", title: "small", partial: false });
+  expect(result.rows.map(({ run, target, factors }) => [run, target, factors])).toEqual([
+    [1, "engine", { target: "engine" }],
+    [2, "engine", { target: "engine" }],
+    [1, "process", { target: "process" }],
+    [2, "process", { target: "process" }],
+  ]);
+  expect(new Set(result.rows.map(({ engine }) => engine))).toEqual(
+    new Set(["memory memoryBytes=1048576", "memory x3 n3 QUORUM memoryBytes=1048576"]),
+  );
+  expect(result.rows[0]).toMatchObject({ engineSettings: { memoryBytes: 2 ** 20 } });
+  expect(fs.existsSync(path.join(out, "report.html"))).toBe(true);
+
+  const again = await cli("run", file, "--out", out, "--json");
+  expect(again.exit).toBe(0);
+  expect(again.err).toContain("each 2 times, interleaved\n4 of them are done already\n");
+  expect(JSON.parse(again.out).rows).toEqual(result.rows);
+
+  const more = await cli("run", file, "--out", out, "--repeat", "3");
+  expect(more.err).toContain("each 3 times, interleaved");
+  expect(more.err).toContain("4 of them are done already\n");
+
+  const changed = fileOf(
+    "other.yaml",
+    "engine: memory",
+    "workload: {name: workloada, records: 50}",
+  );
+  const other = await cli("run", changed, "--out", out);
+  expect(other.exit).toBe(64);
+  expect(other.err).toContain("holds the runs of another experiment");
+});
+
+test("a workload is what people have: no advice says to take another", async () => {
+  const file = fileOf(
+    "skewed.yaml",
+    JSON.stringify({
+      ...{
+        target: "sim",
+        engine: "memory",
+        load: { clients: 4 },
+        consistency: [{ r: 1, w: 3 }, "QUORUM"],
+      },
+      workload: {
+        ...{ name: "workloada", records: 100, operations: 200, value: 100 },
+        properties: { requestdistribution: ["uniform", "latest"] },
+      },
+    }),
+  );
+  const { exit, out } = await cli("run", file, "--out", path.join(dir, "skewed"));
+  expect(exit).toBe(0);
+  const advice = out.split("\n").filter((line) => line.includes(": of the settings "));
+  expect(advice.map((line) => line.split(": ")[0]).toSorted()).toEqual([
+    "workloada · requestdistribution latest",
+    "workloada · requestdistribution uniform",
+  ]);
+  for (const line of advice) expect(line.split(": ")[1]).not.toContain("requestdistribution");
+});
+
+test("clusters are printed with their stale reads, and with advice", async () => {
+  const file = fileOf(
+    "far.yaml",
+    JSON.stringify({
+      ...{ target: "sim", engine: "memory", repeat: 2, load: { clients: 8 } },
+      cluster: { nodes: { eu: 3, us: 3 }, wan: "10ms" },
+      consistency: ["ONE", "LOCAL_QUORUM", "QUORUM", "ALL"],
+      workload: { name: "write-read", records: 100, operations: 500, value: 100 },
+    }),
+  );
+  const { exit, out } = await cli("run", file, "--out", path.join(dir, "far"));
+  expect(exit).toBe(0);
+  const lineOf = (level: string) => out.split("\n").find((line) => line.startsWith(`${level} `))!;
+  expect(out).toMatch(/^engine .* errors {2}stale reads$/m);
+  for (const level of ["ONE", "LOCAL_QUORUM"]) expect(lineOf(level)).toMatch(/ [1-9][\d.]* %$/);
+  for (const level of ["QUORUM", "ALL"]) expect(lineOf(level)).toMatch(/ 0 %$/);
+  expect(out).toMatch(
+    /^write-read: .* inconclusive between [^(]* QUORUM [^(]*\(.*\) and .* ALL .*: about 3 runs/m,
+  );
+});
+
+test("a run of lsm that waits for compactions has its model, or the reason why not", async () => {
+  const file = fileOf(
+    "model.yaml",
+    "engine: {name: lsm, compaction: [leveled, tiered], memtableBytes: 64KiB, compress: false}",
+    "workload:",
+    "  {name: workloada, records: 2000, value: 100, operations: 20000, properties:",
+    "    {readproportion: 0, updateproportion: 1, requestdistribution: [uniform, zipfian]}}",
+    "load: {waitForCompactions: true}",
+  );
+  const { out } = await cli("run", file, "--out", path.join(dir, "model"), "--json");
+  const { rows } = resultSchema.parse(JSON.parse(out));
+  expect(rows).toHaveLength(4);
+  for (const { model, properties } of rows) {
+    const isSkewed = properties?.requestdistribution === "zipfian";
+    if (isSkewed) expect(model?.doesNotApply).toContain("more often than others");
+    else expect(model?.tableWriteAmplification).toBeGreaterThan(1);
+  }
+});

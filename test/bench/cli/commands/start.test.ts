@@ -1,0 +1,103 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import { resultSchema } from "../../../../reports/model/result.ts";
+import { expectAsRecorded } from "../../../promises/plans.ts";
+import { repeatFirstStarts } from "../../../support/repeated-starts.ts";
+import { cli } from "../run-cli.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+test("start: A to F in that order, however they ran, then every R and W", async () => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
+  repeatFirstStarts();
+  try {
+    const out = path.join(dir, "out");
+    const args = [
+      "--engines",
+      "memory,null",
+      "--seconds",
+      "1",
+      "--quorum-operations",
+      "200",
+      "--out",
+      out,
+    ];
+    const ran = await cli("start", ...args);
+    expect(ran.exit).toBe(0);
+    expect(ran.out).toContain(`report: ${path.join(out, "report.html")}\n`);
+    expect(ran.out).toMatch(/R {2}W .* stale reads {2}predicted/);
+    const text = fs.readFileSync(path.join(out, "result.json"), "utf8");
+    const result = resultSchema.parse(JSON.parse(text));
+    await expectAsRecorded("start", { exit: ran.exit, document: result, isTimed: true });
+    const { rows: all, config, choices } = result;
+    const rows = all.filter(({ target }) => target === undefined);
+    const quorums = all.filter(({ target }) => target === "sim");
+    expect(quorums.map(({ cluster }) => `${cluster!.r}${cluster!.w}`).join(" ")).toBe(
+      "11 12 13 21 22 23 31 32 33",
+    );
+    expect(quorums[0]!.staleness!.staleReads).toBeGreaterThan(0);
+    const letters = ["a", "b", "c", "d", "e", "f"];
+    expect(rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`)).toEqual(
+      ["memory", "null"].flatMap((engine) =>
+        letters.flatMap((letter) =>
+          [1, 2, 3, 4].map((run) => `${engine} workload${letter} ${run}`),
+        ),
+      ),
+    );
+    // What wrote has its part of the syncs and compactions at the end of a start.
+    for (const { engine, perOperation, settled } of rows) {
+      if (engine === "null") continue;
+      const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
+      expect(settled !== undefined).toBe(wrote);
+    }
+    const tables = [...ran.out.matchAll(/^workload(.): memory did /gm)].map(([, letter]) => letter);
+    expect(tables).toEqual(letters);
+    // The engine null measures the harness, and is no choice.
+    expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
+    const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
+    expect(page).toContain("Only memory was measured.");
+    expect(config.benchmarks).toEqual(letters.map((letter) => `workload${letter}`));
+    expect((config.runningOrder as string[])[0]).toBe("workloadc");
+    expect(Object.keys(choices!)).toEqual(config.benchmarks);
+    for (const { answer, rows } of Object.values(choices!)) {
+      expect(answer.engines).toEqual([rows[0]!.engine]);
+    }
+    expect(fs.readdirSync(dir)).toEqual(["out"]);
+  } finally {
+    fs.rmSync(dir, { recursive: true });
+  }
+});
+
+test("start: several values have a comparison each, told apart in rows and answers", async () => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-lists-"));
+  repeatFirstStarts();
+  try {
+    const words = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
+    const ran = await cli("start", ...words, "--clients", "1,3", "--out", path.join(dir, "out"));
+    expect(ran, ran.err).toMatchObject({ exit: 0 });
+    expect(ran.out.match(/^clients \d:$/gm)).toEqual(["clients 1:", "clients 3:"]);
+    const text = fs.readFileSync(path.join(dir, "out", "result.json"), "utf8");
+    const { rows, choices, config, experiment } = resultSchema.parse(JSON.parse(text));
+    const named = ["1", "3"].flatMap((clients) => {
+      return ["a", "b", "c", "d", "e", "f"].map(
+        (letter) => `workload${letter}, clients ${clients}`,
+      );
+    });
+    expect(Object.keys(choices!)).toEqual(named);
+    expect([...new Set(rows.map(({ benchmark }) => benchmark))]).toEqual(named);
+    for (const { benchmark, concurrency } of rows) {
+      expect(benchmark).toContain(`clients ${concurrency}`);
+    }
+    expect(config.clients).toEqual([1, 3]);
+    expect(experiment).toMatchObject({ start: { clients: ["1", "3"] } });
+  } finally {
+    fs.rmSync(dir, { recursive: true });
+  }
+});
+
+test("start keeps no stores, and says what does", async () => {
+  const ran = await cli("start", "--keep", "stores");
+  expect(ran).toMatchObject({ exit: 64, err: expect.stringMatching(/inserts.*engines --suite/) });
+});

@@ -1,0 +1,157 @@
+// Goal: `ycsb run --cores` sends the same load from several generators, to an engine and to a
+// running cluster, and refuses by name what cannot be shared.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { makeWorkload, namedWorkload } from "../../../../../bench/measure/shared-workload.ts";
+import { parseResult, resultSchema } from "../../../../../reports/model/result.ts";
+import { resolveProperties } from "../../../../../workloads/ycsb/core-settings.ts";
+import type { CoreWorkload } from "../../../../../workloads/ycsb/core-workload.ts";
+import { hasProgram } from "../../../../skips/skips.ts";
+import { changedEngine, engineForOneThread } from "../../../../support/changed-engine.ts";
+import { allDown, up } from "../../../../support/cluster.ts";
+import { freePort } from "../../../../support/free-port.ts";
+import { endServers, startServer } from "../../../../support/server-process.ts";
+import { cli } from "../../run-cli.ts";
+
+let dir: string;
+beforeAll(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-cores-"));
+});
+afterAll(async () => {
+  await allDown();
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+const SIZES = ["-p", "recordcount=300", "-p", "operationcount=2000", "-p", "fieldlength=10"];
+
+test("a running cluster gets its load from several processes", async () => {
+  const { address } = await up(path.join(dir, "cluster"), "--nodes", "1");
+  const words = ["--cluster", address, "--preset", "workloadd", ...SIZES, "--json"];
+  expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
+  const ran = await cli("ycsb", "run", ...words, "-threads", "3", "--cores", "2");
+  expect(ran, ran.err).toMatchObject({ exit: 0 });
+  const [row] = resultSchema.parse(JSON.parse(ran.out)).rows;
+  expect(row).toMatchObject({ operations: 2000, errors: 0, cores: 2, concurrency: 3 });
+  expect(row!.generators!.map(({ agent }) => agent)).toEqual([
+    expect.stringContaining("127.0.0.1:"),
+    expect.stringContaining("127.0.0.1:"),
+  ]);
+});
+
+test("several numbers of cores: YCSB's text for each, and a row for each", async () => {
+  const out = path.join(dir, "out");
+  const words = ["--engine", "lsm", "--dir", path.join(dir, "lsm"), "--preset", "workloada"];
+  expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
+  const both = [...words, ...SIZES, "-threads", "3", "--cores", "2,1"];
+  const ran = await cli("ycsb", "run", ...both, "--out", out);
+  expect(ran, ran.err).toMatchObject({ exit: 0 });
+  const texts = ran.out.split(/^(?=\[OVERALL\], Cores, )/m);
+  expect(texts).toEqual([1, 2].map((cores) => expect.stringContaining(`Cores, ${cores}\n`)));
+  for (const text of texts) expect(text.match(/^\[OVERALL\], Throughput/gm)).toHaveLength(1);
+  const kept = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+  expect(kept.rows.map(({ cores, operations }) => [cores, operations])).toEqual([
+    [1, 2000],
+    [2, 2000],
+  ]);
+});
+
+test("a failure with more cores leaves the figures of those before", async () => {
+  const mine = changedEngine(
+    dir,
+    "lonely",
+    '{ attach: () => Promise.reject(new Error("no thread")) }',
+  );
+  const words = ["--engine", mine, "--dir", path.join(dir, "lonely"), "--preset", "workloada"];
+  expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
+  const both = ["-threads", "2", "--cores", "1,2"];
+  const ran = await cli("ycsb", "run", ...words, ...SIZES, ...both);
+  expect(ran).toMatchObject({ exit: 70, err: expect.stringContaining("no thread") });
+  expect(ran.out.match(/^\[OVERALL\], Cores, \d/gm)).toEqual(["[OVERALL], Cores, 1"]);
+});
+
+test("an engine that fails for good leaves the figures before it", async () => {
+  const failing = `{ open: async (options) => {
+    const opened = await memoryModule.open(options);
+    const put = opened.put.bind(opened);
+    let puts = 0;
+    opened.put = (key, value) => {
+      if (++puts > 500) throw new TypeError("a bug of the engine");
+      return put(key, value);
+    };
+    return opened;
+  } }`;
+  const mine = changedEngine(dir, "failing", failing);
+  const words = ["--engine", mine, "--dir", path.join(dir, "failing"), "--preset", "workloada"];
+  expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
+  const ran = await cli("ycsb", "run", ...words, ...SIZES, "-threads", "2", "--cores", "2");
+  expect(ran).toMatchObject({ exit: 70, err: expect.stringContaining("a bug of the engine") });
+  expect(ran.out).toContain("[UPDATE], Return=OK");
+});
+
+test.each([
+  ["of its own properties", ["insertorder=ordered", "insertstart=100", "readproportion=0.2"]],
+  ["of uniform requests", ["requestdistribution=uniform", "ringbench.seed=7", "threadcount=3"]],
+])("another process makes the same workload, %s", (_, overrides) => {
+  const resolved = resolveProperties([], ["recordcount=500", ...overrides]);
+  const made = makeWorkload(namedWorkload(resolved)) as CoreWorkload;
+  expect(made.settings).toEqual(resolved.core);
+});
+
+test.each([
+  ["--engine lsm --dir DIR -threads 2 --cores 3", "add -threads 3"],
+  ["--engine lsm --dir DIR -threads 2 --cores 2 -s", "leave it out, or --cores"],
+  ["--engine lsm --dir DIR --nodes 3 -threads 2 --cores 2", "give --cluster"],
+  ["--engine lsm --dir DIR -threads 2 --cores 1,3", "add -threads 3"],
+  [
+    "--engine lsm --dir DIR -threads 2 --cores 1,2 -p hdrhistogram.fileoutput=true",
+    "one value of --cores",
+  ],
+  ["--cluster 127.0.0.1:1 -threads 2 --cores 3", "add -threads 3"],
+  ["--cluster 127.0.0.1:1 -threads 2 --cores 2 --watch", "--watch shows one process"],
+  [
+    "--cluster 127.0.0.1:1 -threads 2 --cores 2 -p fieldlengthdistribution=histogram",
+    "needs a file",
+  ],
+])("ycsb run %s is refused before a store is opened", async (words, reason) => {
+  fs.writeFileSync(path.join(dir, "hist.txt"), "BlockSize\t10\n0\t1\n");
+  const histogram = ["-p", `fieldlengthhistogram=${path.join(dir, "hist.txt")}`];
+  const given = words.replace("DIR", path.join(dir, "absent")).split(" ");
+  const ran = await cli("ycsb", "run", "--preset", "workloada", ...histogram, ...given);
+  expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining(reason) });
+});
+
+test("ycsb run refuses an engine for one thread by name", async () => {
+  const mine = engineForOneThread(dir);
+  const words = ["--engine", mine, "--dir", path.join(dir, "mine"), "--preset", "workloada"];
+  const ran = await cli("ycsb", "run", ...words, "-threads", "2", "--cores", "2");
+  expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining("mine.mjs: one thread") });
+});
+
+test("a module of the user's own stays in this process", async () => {
+  const own = ["ycsb", "run", "--store", "./mine.ts#mine://here", "--preset", "workloada"];
+  const ran = await cli(...own, "-threads", "2", "--cores", "2");
+  expect(ran).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("take no module of your own"),
+  });
+});
+
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
+  afterAll(endServers);
+
+  test("a store gets its load from several processes", async () => {
+    const port = await freePort();
+    const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
+    await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+    const words = ["--store", `redis://127.0.0.1:${port}`, "--preset", "workloadb", ...SIZES];
+    expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
+    const ran = await cli("ycsb", "run", ...words, "-threads", "3", "--cores", "2", "--json");
+    expect(ran, ran.err).toMatchObject({ exit: 0 });
+    const [row] = parseResult(ran.out).rows;
+    expect(row).toMatchObject({ engine: "redis", operations: 2000, errors: 0, cores: 2 });
+    expect(row!.generators).toHaveLength(2);
+  });
+});

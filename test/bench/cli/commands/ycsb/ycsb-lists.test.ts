@@ -1,0 +1,67 @@
+// Goal: `ycsb run` runs once for each combination of the values that are listed, and says which run
+// a figure belongs to. What takes one value refuses several by name.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { resultSchema } from "../../../../../reports/model/result.ts";
+import { freePort } from "../../../../support/free-port.ts";
+import { cli } from "../../run-cli.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-lists-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+
+const SIZES = ["-p", "recordcount=100", "-p", "operationcount=200", "-p", "fieldlength=10"];
+const WORDS = ["--engine", "hashlog", "--dir", path.join(dir, "data"), "--preset", "workloadd"];
+
+test("a run for each combination, each on the store as a command of its own finds it", async () => {
+  expect(await cli("ycsb", "load", ...WORDS, ...SIZES)).toMatchObject({ exit: 0 });
+  const lists = ["-threads", "1,4", "--durability", "os,group", "--cache", "8MiB"];
+  const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, ...lists, "--json");
+  expect(ran, ran.err).toMatchObject({ exit: 0 });
+  const { rows, config } = resultSchema.parse(JSON.parse(ran.out));
+  const found = rows.map(({ factors, concurrency, durability }) => {
+    return [factors, concurrency, durability];
+  });
+  expect(found).toEqual([
+    [{ clients: 1, durability: "os" }, 1, "os"],
+    [{ clients: 1, durability: "group" }, 1, "group"],
+    [{ clients: 4, durability: "os" }, 4, "os"],
+    [{ clients: 4, durability: "group" }, 4, "group"],
+  ]);
+  expect(config).toMatchObject({ durability: ["os", "group"], cacheBytes: 8 * 2 ** 20 });
+  expect(config.properties).toMatchObject({ threadcount: ["1", "4"], recordcount: "100" });
+  const replacing = rows.map(({ notes }) => notes.some((note) => note.includes("earlier run")));
+  expect(replacing).toEqual([false, true, true, true]);
+});
+
+test("YCSB's text names what differs before the figures of each run", async () => {
+  const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, "--think-time", "0ms,1ms");
+  expect(ran, ran.err).toMatchObject({ exit: 0 });
+  const heads = ran.out.match(/^\[OVERALL\], (ThinkMs, \d|Throughput)/gm);
+  expect(heads).toEqual([0, 1].flatMap((ms) => [`[OVERALL], ThinkMs, ${ms}`, THROUGHPUT]));
+});
+
+const THROUGHPUT = "[OVERALL], Throughput";
+
+test.each([
+  ["load -threads 1,4", "ycsb load takes one value of -threads"],
+  ["run -threads 1,0", 'threadcount: "0"'],
+  ["run --memory 100MB,1GB", "it takes one value here"],
+  [
+    "run --think-time 0ms,1ms -p exporter=site.ycsb.measurements.exporter.JSONMeasurementsExporter",
+    "one value of --think-time",
+  ],
+  ["run --warmup 0,10 -p hdrhistogram.fileoutput=true", "one value of --warmup"],
+])("ycsb %s is refused before anything runs", async (words, reason) => {
+  const [phase, ...more] = words.split(" ");
+  const ran = await cli("ycsb", phase!, ...WORDS, ...SIZES, ...more);
+  expect(ran).toMatchObject({ exit: 64, out: "", err: expect.stringContaining(reason) });
+});
+
+test("a database that runs has one durability, and is not asked for several", async () => {
+  const store = ["--store", `redis://127.0.0.1:${await freePort()}`, "--preset", "workloadb"];
+  const ran = await cli("ycsb", "run", ...store, "--durability", "os,group");
+  expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining("--durability: a store") });
+});

@@ -1,0 +1,63 @@
+import { expect, test } from "vitest";
+import { statsLine } from "../../../bench/cli/terminal/stats-line.ts";
+import type { RunOutcome } from "../../../bench/measure/phase.ts";
+import { makeRow } from "../../../bench/measure/result.ts";
+import type { Durability } from "../../../engines/engine.ts";
+import { loadEngine } from "../../../engines/registry.ts";
+import type { Group } from "../../../reports/analysis/groups.ts";
+
+const OUTCOME: RunOutcome = {
+  ...{ elapsedNs: 1, operations: 1, errors: 0, errorSamples: [], partial: false, notes: [] },
+  ...{ loop: { kind: "closed", clients: 1 }, warmup: { operations: 0, ms: 0 } },
+  ...{ latencyNs: undefined, perOperation: [], intervals: [] },
+};
+
+async function factsOf(name: string, durability: Durability) {
+  const module = await loadEngine(name);
+  const engine = { supports: module.supports, stats: () => ({}) };
+  const sizes = { records: 1, concurrency: 1, valueBytes: 1, cacheBytes: 1 };
+  return { module, engine, benchmark: "b", run: 1, durability, ...sizes, notes: [] };
+}
+
+async function noteOf(
+  name: string,
+  durability: Durability,
+  platform: string,
+): Promise<string | undefined> {
+  return makeRow(await factsOf(name, durability), OUTCOME, platform).durabilityNote;
+}
+
+test("an agent that was lost counts among the load generators", async () => {
+  const generators = [{ agent: "a:1", opsPerSec: 1, busy: 1, isBottleneck: false }];
+  const facts = await factsOf("memory", "os");
+  const row = makeRow(facts, { ...OUTCOME, generators, lostAgents: ["b:1"] });
+  expect(row).toMatchObject({ cores: 2, generators, lostAgents: ["b:1"] });
+  expect(makeRow(facts, { ...OUTCOME, generators, lostAgents: [] })).not.toHaveProperty(
+    "lostAgents",
+  );
+});
+
+test("a row says what was left to compact, before the measurement or after it", async () => {
+  const facts = await factsOf("lsm", "os");
+  const settling = { syncNs: 0, compactionNs: 0, leftBytes: 3 * 2 ** 20, costs: { cpuNs: 0 } };
+  for (const left of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {
+    const row = makeRow({ ...facts, ...left }, OUTCOME);
+    expect(row).toMatchObject({
+      ...{ compactionLeftBytes: 3 * 2 ** 20, notes: ["3.00\u202fMiB of compaction left"] },
+    });
+    expect(statsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
+  }
+  const none = makeRow({ ...facts, settling: { ...settling, leftBytes: 0 } }, OUTCOME);
+  expect(none).not.toHaveProperty("compactionLeftBytes");
+  expect(none.notes).toEqual([]);
+});
+
+test("a row says where a level is not for this engine what it is for others", async () => {
+  expect(await noteOf("lmdb", "os", "linux")).toContain("syncs like group");
+  expect(await noteOf("leveldb", "group", "linux")).toBeUndefined();
+  expect(await noteOf("leveldb", "os", "darwin")).toBeUndefined();
+  expect(await noteOf("leveldb", "sync", "darwin")).toContain("cache of the drive");
+  for (const name of ["hashlog", "sqlite"]) {
+    expect(await noteOf(name, "sync", "darwin")).toBeUndefined();
+  }
+});

@@ -1,0 +1,115 @@
+import { expect, test } from "vitest";
+import { parseWishes, type Wish } from "../../../../bench/methods/choose/requirements.ts";
+import { METRICS } from "../../../../reports/analysis/metrics.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { makeRow } from "../../../reports/fixture.ts";
+
+const MIB = 2 ** 20;
+const ROW = makeRow({ intervals: 2, operations: ["READ"], medianNs: 4000 });
+
+/** Checks each limit against starts that differ from `ROW` in these fields. */
+function check(text: string, ...starts: readonly Partial<Row>[]) {
+  const rows = starts.map((start, i) => ({ ...ROW, run: i + 1, ...start }));
+  return (parseWishes(text) as readonly Wish[]).map((wish) => wish.judge(rows, 10));
+}
+
+function verdicts(text: string, ...starts: readonly Partial<Row>[]): string[] {
+  return check(text, ...starts).map(({ verdict }) => verdict);
+}
+
+function withMemory(sizeMiB: number): Partial<Row> {
+  return { costs: { ...ROW.costs!, peakAnonymousBytes: sizeMiB * MIB } };
+}
+
+test("limits are read with the units that people write", () => {
+  const row = { ...withMemory(600), opsPerSec: 50_000 };
+  expect(verdicts("read p99 < 1 ms, memory < 500 MB, operations > 40k", row, row)).toEqual([
+    ...["kept", "broken", "kept"],
+  ]);
+  expect(verdicts("Read P99<=1us", row, row)).toEqual(["broken"]);
+  expect(verdicts("read p99 < 950 µs, cpu < 2 us", row, row)).toEqual(["kept", "broken"]);
+});
+
+test("a limit is kept at equality, and the time to reopen is reported in milliseconds", () => {
+  const row = { reopenMs: 1000, opsPerSec: 50_000 };
+  expect(check("open < 1s, reopen < 999 ms, ops > 50k", row, row)).toMatchObject([
+    { verdict: "kept", interval: [1000, 1000] },
+    { verdict: "broken" },
+    { verdict: "kept" },
+  ]);
+});
+
+test("every metric of the table can be limited", () => {
+  for (const { name, unit } of METRICS) {
+    const text = `${name} < 1${unit === "ns" ? " ms" : unit === "bytes" ? " MB" : ""}`;
+    expect(parseWishes(text)).toMatchObject([{ text }]);
+  }
+  const row = { stats: { writeAmplification: 3, openFiles: 7 } };
+  const text = "writeAmplification < 2x, stats.openFiles < 8, p99.9 < 1 s";
+  expect(verdicts(text, row, row)).toEqual(["broken", "kept", "kept"]);
+});
+
+test("the short names of the rate include compactions, and opsPerSec does not", () => {
+  const row = { opsPerSec: 1000, settled: { ms: 9000, opsPerSec: 100 } };
+  for (const name of ["operations", "ops", "ops/s", "operations/s", "Rate", "settledOpsPerSec"]) {
+    expect(verdicts(`${name} > 500`, row, row), name).toEqual(["broken"]);
+  }
+  expect(verdicts("opsPerSec > 500", row, row)).toEqual(["kept"]);
+});
+
+test("`read p99` includes scans that are rarer than reads", () => {
+  const [scans] = makeRow({ intervals: 2, operations: ["SCAN"], medianNs: 5e6 }).perOperation;
+  const row = { perOperation: [...ROW.perOperation, { ...scans!, count: 1 }] };
+  expect(verdicts("read p99 < 1 ms, readP99 < 1 ms", row, row)).toEqual(["broken", "broken"]);
+});
+
+test("a limit is kept or broken by the whole interval of a metric, and else undecided", () => {
+  const starts = [900, 1000, 1100, 1000].map((opsPerSec) => ({ opsPerSec }));
+  // Student's t for 95 % and three degrees of freedom is 3.182, which gives 876 to 1136.
+  const limits = [870, 880, 1130, 1140];
+  const over = limits.map((limit) => `ops > ${limit}`).join(", ");
+  const under = limits.map((limit) => `ops < ${limit}`).join(", ");
+  expect(verdicts(over, ...starts)).toEqual(["kept", "undecided", "undecided", "broken"]);
+  expect(verdicts(under, ...starts)).toEqual(["broken", "undecided", "undecided", "kept"]);
+  // The limit is 4.9 % away: (2.8 x 8.2 % / 4.9 %)^2 is 22 starts, and t needs two more.
+  expect(check("ops > 950", ...starts)).toMatchObject([{ startsNeeded: 24, secondsNeeded: 240 }]);
+});
+
+test("the highest memory of all starts, and the last size on disk, are within the interval", () => {
+  const sizes = [...Array.from({ length: 20 }, () => 480), 510];
+  expect(verdicts("memory < 500 MB", ...sizes.map(withMemory))).toEqual(["undecided"]);
+  const starts = sizes.map((size) => ({ stats: { diskBytes: size * MIB } }));
+  expect(verdicts("disk < 500 MB", ...starts)).toEqual(["undecided"]);
+});
+
+test("pending compactions leave amplification undecided, but not the size after them", () => {
+  const stats = { writeAmplification: 1, diskBytes: MIB, compactionDebtBytes: 500 * MIB };
+  const row = { stats, reopenMs: 5 };
+  expect(check("writeAmplification < 2, disk < 2 MB", row, row)).toMatchObject([
+    { verdict: "undecided", problem: expect.stringContaining("compactions were behind") },
+    { verdict: "kept" },
+  ]);
+  const left = { ...row, compactionLeftBytes: 500 * MIB };
+  expect(verdicts("disk < 2 MB", left, left)).toEqual(["undecided"]);
+});
+
+test("nothing is decided by an unknown metric, or by a single start", () => {
+  expect(verdicts("write p99 < 1 ms", {}, {})).toEqual(["undecided"]);
+  expect(verdicts("reopen < 1s", { reopenMs: 1 })).toEqual(["undecided"]);
+});
+
+test.each([
+  ["read p99 < 1 ms, cheap", '"cheap" is no limit'],
+  ["price < 5", "it names no metric; there are operations, read p99"],
+  ["memory < 5 apples", "which has the units"],
+  ["disk < 500", "a size needs a unit"],
+  ["errors = 3", '"errors = 3" is no limit'],
+  ["memory within 3 %", "it needs <, <=, > or >="],
+])("%s is refused with the mistake", (text, mistake) => {
+  expect(parseWishes(text)).toEqual({ wrong: expect.stringContaining(mistake) });
+});
+
+test("a limit of zero is broken by a single event", () => {
+  expect(verdicts("errors = 0", {}, {}, {})).toEqual(["kept"]);
+  expect(verdicts("errors = 0", {}, { errors: 1 }, {})).toEqual(["broken"]);
+});

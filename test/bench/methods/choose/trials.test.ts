@@ -1,0 +1,188 @@
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { choiceOf } from "../../../../bench/methods/choose/choice.ts";
+import { choiceText } from "../../../../bench/methods/choose/choice-text.ts";
+import { measure } from "../../../../bench/methods/choose/measure.ts";
+import {
+  resultRows,
+  SideBySide,
+  type SideBySideOptions,
+} from "../../../../bench/methods/choose/trials.ts";
+import { sizeOf } from "../../../../bench/run/data-files.ts";
+import { systemClock } from "../../../../engines/storage/machine.ts";
+import { DISK_BYTES } from "../../../../reports/analysis/metrics.ts";
+import { choiceSchema } from "../../../../reports/model/choice.ts";
+import { hasGnuDd, hasProc } from "../../../skips/skips.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-side-"));
+const CHURN = {
+  ...{ readproportion: "60", updateproportion: "10" },
+  ...{ insertproportion: "20", deleteproportion: "10" },
+};
+const OPTIONS: SideBySideOptions = {
+  engines: [
+    { name: "hashlog", engine: "hashlog", settings: {} },
+    { name: "broken", engine: "lsm", settings: { noSuchSetting: 1 } },
+    { name: "memory", engine: "memory", settings: {} },
+  ],
+  workloads: [{ name: "mix", records: 500, valueBytes: 100, properties: CHURN }],
+  shape: { warmupSeconds: 0.1, seconds: 0.2 },
+  load: { clients: 4, offer: { kind: "closed" } },
+  ...{ durability: "os", cacheBytes: 2 ** 20, seed: 1 },
+  ...{ dir, signal: new AbortController().signal, onProgress: () => {} },
+};
+let run: SideBySide;
+const told = new Set<string>();
+
+beforeAll(async () => {
+  run = new SideBySide({ ...OPTIONS, onProgress: (what) => told.add(what) });
+  await run.load();
+  await run.start();
+  await run.start();
+});
+afterAll(() => {
+  run.close();
+  fs.rmSync(dir, { recursive: true });
+});
+
+test("every start goes on with the records that the last one left after kill -9", async () => {
+  const [hashlog] = run.records;
+  expect(hashlog!.failure).toBeUndefined();
+  expect(hashlog!.changes!.inserted).toBeGreaterThan(0);
+  for (const { rows } of hashlog!.starts) {
+    const { errors, perOperation } = rows.get("mix")!;
+    expect(errors).toBe(0);
+    // Nothing is missing: each read found its record.
+    const read = perOperation.find(({ operation }) => operation === "READ");
+    expect(read!.returns).toEqual({ OK: read!.count });
+  }
+});
+
+test("the rows have the size of the folder and the time to reopen that the choice shows", () => {
+  const { rows } = choiceOf(run.records, { workload: "mix" });
+  const shown = rows.find(({ engine }) => engine === "hashlog")!;
+  const own = resultRows(run.records.slice(0, 1), ["mix"]);
+  expect(DISK_BYTES.read(own.at(-1)!)).toBe(sizeOf(path.join(dir, "hashlog")));
+  expect(shown.diskBytes).toBe(DISK_BYTES.read(own.at(-1)!));
+  expect(shown.reopenMs).toBeCloseTo((own[0]!.reopenMs! + own[1]!.reopenMs!) / 2);
+});
+
+test("every start finds what two threads have inserted at different speeds", async () => {
+  const properties = { readproportion: "50", insertproportion: "50", skew: "0" };
+  const shared = new SideBySide({
+    ...{ ...OPTIONS, engines: [{ name: "shared", engine: "hashlog", settings: {} }] },
+    workloads: [{ name: "mix", records: 10, valueBytes: 100, properties }],
+    // One thread has two of them, and the other one.
+    load: { clients: 3, cores: 2, offer: { kind: "closed" } },
+  });
+  await shared.load();
+  await shared.start();
+  shared.close();
+  const { perOperation } = shared.records[0]!.starts[0]!.rows.get("mix")!;
+  const read = perOperation.find(({ operation }) => operation === "READ");
+  expect(read!.returns).toEqual({ OK: read!.count });
+});
+
+// An engine without files is measured as it is.
+test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () => {
+  const engines = ["lsm", "null"].map((name) => ({
+    name: `${name} cold`,
+    engine: name,
+    settings: {},
+  }));
+  const load = { ...OPTIONS.load, waitForCompactions: true };
+  const cold = new SideBySide({ ...OPTIONS, engines, load, cold: true });
+  await cold.load();
+  await cold.start();
+  cold.close();
+  const rows = cold.records.map(({ starts }) => starts[0]!.rows.get("mix")!);
+  expect(rows.map(({ waitForCompactions }) => waitForCompactions)).toEqual([true, true]);
+  expect(rows.map((row) => [row.cold, row.notes])).toEqual([
+    [true, [expect.stringMatching(/\bcold\b/)]],
+    [undefined, []],
+  ]);
+});
+
+test("progress names the engine that is loaded, and then the start", () => {
+  expect([...told]).toEqual([
+    ...["loading 1 of 3: hashlog", "starting 1 of 3: hashlog", "loading 2 of 3: broken"],
+    ...["loading 3 of 3: memory", "starting 3 of 3: memory"],
+    ...["start 1 of each engine", "start 2 of each engine"],
+  ]);
+});
+
+test("records that an earlier command has left are not loaded", async () => {
+  const { changes } = run.records[0]!;
+  const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isWorn: true };
+  const whats = new Set<string>();
+  const later = new SideBySide({
+    ...{ ...OPTIONS, engines: [{ ...OPTIONS.engines[0]!, kept }] },
+    onProgress: (what) => whats.add(what),
+  });
+  await later.load();
+  await later.start();
+  later.close();
+  expect([...whats]).toEqual(["start 1 of each engine"]);
+  const { perOperation } = later.records[0]!.starts[0]!.rows.get("mix")!;
+  const read = perOperation.find(({ operation }) => operation === "READ");
+  expect(read!.returns).toEqual({ OK: read!.count });
+});
+
+test("an engine that cannot take part says why, and the others go on", () => {
+  const { rows, answer } = choiceOf(run.records, { workload: "mix" });
+  expect(rows.find(({ engine }) => engine === "broken")!.failure).toContain("noSuchSetting");
+  expect(answer.engines.length).toBeGreaterThan(0);
+});
+
+test("the choice has what its schema says, and its text names each engine", async () => {
+  const choice = choiceOf(run.records, { workload: "mix" });
+  expect(choiceSchema.strict().parse(choice)).toEqual(choice);
+  const text = choiceText(choice);
+  for (const name of ["hashlog", "memory", "broken"]) expect(text).toContain(name);
+  const rows = resultRows(run.records, ["mix"]);
+  expect(rows.map(({ engine, run }) => `${engine} ${run}`)).toEqual([
+    ...["hashlog 1", "hashlog 2", "memory 1", "memory 2"],
+  ]);
+  for (const row of rows) expect(row.operations).toBe(sumOf(row.perOperation));
+});
+
+test("the measurement ends when no engine is left", async () => {
+  const lost = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
+  const { records } = await measure(lost, {
+    ...{ seconds: 60, clock: systemClock, signal: OPTIONS.signal, onPlan: () => {} },
+    isDecided: () => false,
+  });
+  lost.close();
+  expect(choiceOf(records, { workload: "mix" }).answer.engines).toEqual([]);
+});
+
+test("nothing stays behind", () => {
+  run.close();
+  const commands = listCommandLines();
+  expect(commands.filter((command) => command.includes(dir))).toEqual([]);
+});
+
+function sumOf(operations: readonly { operation: string; count: number }[]): number {
+  return operations.reduce((sum, { count }) => sum + count, 0);
+}
+
+/** Returns those of all processes. Small Linux images have no `ps`, and macOS has no /proc. */
+function listCommandLines(): string[] {
+  if (!hasProc())
+    return execFileSync("ps", ["-Aww", "-o", "args="], { encoding: "utf8" }).split("\n");
+  return fs
+    .readdirSync("/proc")
+    .filter((name) => /^\d+$/.test(name))
+    .map((id) => commandOf(id));
+}
+
+function commandOf(id: string): string {
+  try {
+    return fs.readFileSync(`/proc/${id}/cmdline`, "utf8");
+  } catch {
+    return "";
+  }
+}

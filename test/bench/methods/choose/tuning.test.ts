@@ -1,0 +1,304 @@
+import { expect, test } from "vitest";
+import { parseWishes, type Wish } from "../../../../bench/methods/choose/requirements.ts";
+import type { EngineRecord } from "../../../../bench/methods/choose/trials.ts";
+import {
+  findOutcome,
+  PROOF_STARTS_MAX,
+  type Trial,
+  type Tuning,
+  tune,
+} from "../../../../bench/methods/choose/tuning.ts";
+import {
+  chosenOf,
+  tuningAnswer,
+  tuningCells,
+  tuningText,
+} from "../../../../bench/methods/choose/tuning-text.ts";
+import type { EngineOptions } from "../../../../engines/engine.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { makeRow } from "../../../reports/fixture.ts";
+
+type Settings = EngineOptions["settings"];
+
+const ROW: Row = { ...makeRow({ benchmark: "mix" }), perOperation: [], intervals: [] };
+const START_SECONDS = 3.5;
+
+/** What a store does with some settings. */
+interface Behaviour extends Partial<Row> {
+  readonly factor?: number;
+  readonly failure?: string;
+  readonly diskBytes?: number;
+}
+
+interface World {
+  /** By the names of profiles. */
+  readonly profiles: Readonly<Record<string, Settings>>;
+  readonly behave: (settings: Settings, stage: string) => Behaviour;
+  /** Draws what one start of a store differs by, as a logarithm. */
+  readonly noise?: (random: Random) => number;
+  /** The same for a load, which all its starts share. */
+  readonly loadNoise?: (random: Random) => number;
+  readonly seed?: number;
+  readonly seconds?: number;
+  readonly need?: string;
+  /** Ctrl-C comes in the start of this number, counted over all stages. */
+  readonly interruptAt?: number;
+}
+
+function normal(deviation: number): (random: Random) => number {
+  return (random) => {
+    const radius = Math.sqrt(-2 * Math.log(1 - random.nextDouble()));
+    return deviation * radius * Math.cos(2 * Math.PI * random.nextDouble());
+  };
+}
+
+/**
+ * Runs the real method on made-up starts, on a machine whose speed halves and doubles.
+ * Trials have the seeds from 1 on.
+ */
+async function trialIn(world: World) {
+  const { behave, noise = normal(0.01), loadNoise = () => 0, seed = 1, need } = world;
+  const random = new Random(seed);
+  const stop = new AbortController();
+  const loads: string[][] = [];
+  let [nowNs, starts] = [0, 0];
+  const withStores: Trial["withStores"] = (stage, engines, use) => {
+    loads.push(engines.map(({ name }) => name));
+    const records: EngineRecord[] = engines.map((engine) => ({ engine, starts: [] }));
+    const luck = records.map(() => loadNoise(random));
+    const start = async () => {
+      if (++starts === world.interruptAt) return stop.abort();
+      const speed = 1000 * (1 + random.nextDouble());
+      for (const [i, record] of records.entries()) {
+        const {
+          factor = 1,
+          failure,
+          diskBytes = 1000,
+          ...row
+        } = behave(record.engine.settings, stage);
+        nowNs += START_SECONDS * 1e9;
+        const opsPerSec = speed * factor * Math.exp(luck[i]! + noise(random));
+        const stats = { ...row.stats, diskBytes };
+        const rows = new Map([["mix", { ...ROW, opsPerSec, ...row, stats }]]);
+        if (failure === undefined) record.starts.push({ rows });
+        else record.failure = failure;
+      }
+    };
+    return use({ records, load: async () => {}, start });
+  };
+  const tuning = await tune({
+    base: { name: "e", engine: "e", settings: {} },
+    profiles: Object.entries(world.profiles).map(([name, settings]) => {
+      return { name, why: `${name} may help`, settings };
+    }),
+    ...{ workload: "mix", wishes: need === undefined ? [] : (parseWishes(need) as Wish[]) },
+    ...{
+      seconds: world.seconds ?? 120,
+      clock: { now: () => nowNs },
+      signal: stop.signal,
+      onPlan: () => {},
+    },
+    withStores,
+  });
+  return { tuning: tuning!, loads };
+}
+
+const EIGHT = Object.fromEntries([..."abcdefgh"].map((name) => [name, { [name]: true }]));
+
+/** Multiplies the factors of the settings that are set. */
+function byFactors(factors: Readonly<Record<string, number>>): World["behave"] {
+  return (settings) => {
+    return { factor: Object.keys(settings).reduce((all, name) => all * (factors[name] ?? 1), 1) };
+  };
+}
+
+/** Starts differ by this much on a calm machine, and on a rough one (docs/choosing-settings.md). */
+const [CALM, ROUGH] = [0.08, 0.2];
+
+async function answersOf(trials: number, deviation: number, gain: number, seconds = 120) {
+  const noises = { noise: normal(deviation), loadNoise: normal(0.01) };
+  const world = { ...noises, profiles: EIGHT, behave: byFactors({ c: gain }), seconds };
+  const all = [];
+  for (let seed = 1; seed <= trials; seed++) all.push((await trialIn({ ...world, seed })).tuning);
+  return all;
+}
+
+function shareOf(answers: readonly Tuning[], isCounted: (profiles: readonly string[]) => boolean) {
+  return answers.filter((tuning) => isCounted(chosenOf(tuning).profiles)).length / answers.length;
+}
+
+test.each([CALM, ROUGH])("noise %f: at most 1 of 100 prefers equal settings", async (deviation) => {
+  const answers = await answersOf(500, deviation, 1);
+  expect(shareOf(answers, ({ length }) => length > 0)).toBeLessThanOrEqual(0.01);
+  // Without the proof most of them would.
+  const lucky = answers.filter(({ tried }) => {
+    return tried.candidates.some(({ gain }) => (gain?.ratio ?? 1) > 1.05);
+  });
+  expect(lucky.length).toBeGreaterThan(250);
+});
+
+test("on a calm machine a true 15 % is found in 80 of 100, in the usual time", async () => {
+  const answers = await answersOf(500, CALM, 1.15);
+  expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
+  expect(shareOf(answers, (names) => names.some((name) => name !== "c"))).toBeLessThanOrEqual(0.01);
+  expect(new Set(answers.map(({ tried }) => tried.choice.starts))).toEqual(new Set([4]));
+  const proofs = answers.map(({ proof }) => proof?.choice.starts ?? 0);
+  expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_STARTS_MAX);
+});
+
+test("on a rough one it is found as often in the time that the first answer names", async () => {
+  const first = await answersOf(100, ROUGH, 1.15);
+  const named = first.flatMap((tuning) => /--seconds (\d+)/.exec(tuningAnswer(tuning))?.[1] ?? []);
+  expect(named.length).toBeGreaterThan(50);
+  const seconds = named.map(Number).sort((a, b) => a - b)[named.length >> 1]!;
+  const answers = await answersOf(200, ROUGH, 1.15, seconds);
+  expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
+});
+
+test("winners are combined and loaded anew; of two for one setting, the faster", async () => {
+  const profiles = { a: { x: 1 }, b: { x: 2 }, c: { y: 1 }, same: { zBytes: 3072 } };
+  const { tuning, loads } = await trialIn({
+    profiles,
+    behave: ({ x = 0, y }) => {
+      return { factor: [1, 1.3, 1.5][Number(x)]! * (y ? 1.2 : 1), diskBytes: y ? 3072 : 2048 };
+    },
+  });
+  expect(loads).toEqual([
+    ["e", "e x=1", "e x=2", "e y=1", "e zBytes=3KiB"],
+    ["e", "e x=2 y=1"],
+  ]);
+  expect(chosenOf(tuning).gain!.ratio).toBeCloseTo(1.8, 1);
+  expect(tuningAnswer(tuning).replaceAll("\u202f", " ").split(". ")).toEqual([
+    "Take e x=2 y=1",
+    expect.stringMatching(/^Loaded anew, profiles b and c together were 1.8\d times as fast/),
+    "That takes 200 MiB of memory instead of 200 MiB, and 3.00 KiB on disk instead of 2.00 KiB.",
+  ]);
+});
+
+test("a lead that the new stores do not repeat is no answer", async () => {
+  const { tuning } = await trialIn({
+    profiles: EIGHT,
+    behave: ({ a }, stage) => ({ factor: a && stage === "profiles" ? 2 : 1 }),
+    noise: normal(0.001),
+  });
+  expect([tuning.verdict, chosenOf(tuning).settings]).toEqual(["as-good", {}]);
+  expect(tuningAnswer(tuning)).toMatch(
+    /^Keep the defaults: no profile is 5 % faster\. Loaded anew, profile a was/,
+  );
+});
+
+test("a sure gain below 5 % does not count, and slower profiles need no proof", async () => {
+  const one = { a: { a: true } };
+  const small = await trialIn({
+    profiles: one,
+    behave: byFactors({ a: 1.02 }),
+    noise: normal(1e-4),
+  });
+  expect(tuningAnswer(small.tuning)).toMatch(
+    /^Keep the defaults: no profile is 5 % faster\. .* 1\.02 times/,
+  );
+  const slow = await trialIn({ profiles: one, behave: byFactors({ a: 0.5 }) });
+  expect([slow.tuning.verdict, slow.loads.length]).toEqual(["as-good", 1]);
+  expect([small.tuning, slow.tuning].map(findOutcome)).toEqual(["no-gain", "no-gain"]);
+});
+
+test("a wide interval is inconclusive, and the answer says what would decide", async () => {
+  const world = { profiles: { a: { a: true } }, behave: byFactors({}), noise: normal(ROUGH) };
+  const { tuning } = await trialIn(world);
+  expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "inconclusive"]);
+  expect(tuningAnswer(tuning)).toMatch(/^Inconclusive: .* --seconds \d+\. .* starts of each/);
+  expect(tuningCells(tuning)[0]).toBe("inconclusive");
+});
+
+test("a proof without a gain does not rule out the other profiles", async () => {
+  let starts = 0;
+  const { tuning } = await trialIn({
+    ...{ profiles: { a: { a: true }, b: { b: true } }, noise: normal(0.001) },
+    behave: ({ a, b }, stage) => {
+      if (b) return { factor: ++starts % 2 === 0 ? 1.08 : 0.96 };
+      return { factor: a && stage === "profiles" ? 2 : 1 };
+    },
+  });
+  expect(tuning.proof!.candidates[1]!.gain!.verdict).toBe("equivalent");
+  expect(tuningAnswer(tuning)).toMatch(/^Inconclusive: .* would decide \(--seconds \d+\)\.$/);
+});
+
+test("where every profile is out, the answer claims nothing about their speed", async () => {
+  const behave = ({ a }: Settings) => (a ? { factor: 3, diskBytes: 5000 } : {});
+  const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave, need: "disk < 2 kB" });
+  expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "no-candidate"]);
+  expect(tuningAnswer(tuning)).toBe("Keep the defaults. No profile is left to compare.");
+});
+
+test.each<[string, Behaviour]>([
+  ["it does not open", { failure: "it does not open" }],
+  ["it puts work off", { factor: 3, compactionLeftBytes: 2 ** 30 }],
+  ["it works at another durability", { factor: 3, stats: { durability: "group" } }],
+  ["it does not keep disk < 2 kB", { factor: 3, diskBytes: 5000 }],
+])("a profile is out, with the reason: %s", async (reason, behaviour) => {
+  const { tuning } = await trialIn({
+    ...{ profiles: EIGHT, need: "disk < 2 kB" },
+    behave: ({ a, b }) => (a ? behaviour : { factor: b ? 1.5 : 1 }),
+  });
+  expect(chosenOf(tuning).settings).toEqual({ b: true });
+  expect(tuningText(tuning, [])).toContain(`a (e a=true): out: ${reason}`);
+});
+
+test("a profile whose files keep growing is out, and one that is only larger is not", async () => {
+  let grownBytes = 1000;
+  const behave = ({ a, b }: Settings) => {
+    if (!a) return b ? { factor: 1.5, diskBytes: 9000 } : {};
+    grownBytes += 200;
+    return { factor: 3, diskBytes: grownBytes };
+  };
+  const { tuning } = await trialIn({ profiles: EIGHT, behave });
+  expect(chosenOf(tuning).settings).toEqual({ b: true });
+  expect(tuningText(tuning, [])).toContain("out: it puts work off: its files grew");
+});
+
+test("the rate with compactions decides", async () => {
+  const settled = { ms: 1000, opsPerSec: 100 };
+  const behave = ({ a }: Settings) => (a ? { factor: 3, settled } : {});
+  expect((await trialIn({ profiles: { a: { a: true } }, behave })).tuning.verdict).toBe("as-good");
+});
+
+test("winners that do not work together leave the fastest of them", async () => {
+  const { tuning } = await trialIn({
+    profiles: EIGHT,
+    behave: (given) =>
+      given.a && given.b ? { failure: "no" } : byFactors({ a: 2, b: 3 })(given, ""),
+  });
+  expect(chosenOf(tuning).settings).toEqual({ b: true });
+});
+
+test("where the defaults break a limit, a slower profile that keeps it is the answer", async () => {
+  const { tuning } = await trialIn({
+    ...{ profiles: EIGHT, need: "disk < 2 kB" },
+    behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
+  });
+  expect(tuningAnswer(tuning)).toMatch(/^Take e a=true\. The defaults do not keep disk < 2 kB\./);
+});
+
+test("without a profile that has figures, there is no answer", async () => {
+  const behave = ({ a }: Settings) => (a ? { failure: "it does not open" } : {});
+  const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave });
+  expect(tuningAnswer(tuning)).toBe("No answer: no profile could be measured beside the defaults.");
+});
+
+test("defaults that fail leave nothing to compare with", async () => {
+  const behave = ({ a }: Settings) => (a ? {} : { failure: "out of memory" });
+  const { tuning } = await trialIn({ profiles: EIGHT, behave });
+  expect(tuningAnswer(tuning)).toBe("No answer: the defaults failed: out of memory");
+});
+
+test.each([3, 7])("Ctrl-C in start %i gives what is known, as not proved", async (interruptAt) => {
+  const { tuning } = await trialIn({ profiles: EIGHT, behave: byFactors({ a: 2 }), interruptAt });
+  expect([tuning.verdict, chosenOf(tuning).settings]).toEqual(["not-proved", {}]);
+  expect(tuningAnswer(tuning)).toMatch(/^Not proved.* profile a was \d/);
+});
+
+test("Ctrl-C before the second start has ended leaves no figures", async () => {
+  const { tuning } = await trialIn({ profiles: EIGHT, behave: () => ({}), interruptAt: 2 });
+  expect(tuning).toBeUndefined();
+});

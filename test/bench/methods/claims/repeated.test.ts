@@ -1,0 +1,156 @@
+import { expect, test } from "vitest";
+import { claimsExit, claimsTable } from "../../../../bench/cli/terminal/claims-text.ts";
+import { findAgreement } from "../../../../bench/methods/claims/repeated.ts";
+import { judgeAgain } from "../../../../bench/methods/experiment/claims.ts";
+import { checkAgreement } from "../../../../bench/publish/agreement-soundness.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { drawNormal } from "../../../reports/analysis/samples.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
+
+const ROW = { ...makeRow({ intervals: 2 }), stats: {} };
+
+/** Operations per second by entry: those of each run, or one rate for three runs within 1 %. */
+type Rates = Readonly<Record<string, number | readonly number[]>>;
+
+function makeRows(rates: Rates, over: (row: Row) => Partial<Row> = () => ({})): Row[] {
+  return Object.entries(rates).flatMap(([engine, rate], at) => {
+    const wobble = [0, 1, 2].map((i) => 1 + 0.002 * ((i + at) % 3));
+    const runs = typeof rate === "number" ? wobble.map((factor) => rate * factor) : rate;
+    return runs.map((opsPerSec, i) => {
+      const row = { ...ROW, engine, run: i + 1, opsPerSec };
+      return { ...row, ...over(row) };
+    });
+  });
+}
+
+function repeat(before: Rates | Row[], now: Rates | Row[]): Result {
+  const [original, rows] = [before, now].map((it) => (Array.isArray(it) ? it : makeRows(it)));
+  return { ...makeResult(rows!), ...judgeAgain(makeResult(original!), rows!) };
+}
+
+const print = (result: Result) => claimsTable(result).join("\n");
+
+test("a reversed pair disagrees, although both entries still beat the slowest", () => {
+  const result = repeat({ a: 36_800, b: 1000, c: 100 }, { a: 1000, b: 23_300, c: 100 });
+  expect(result.agreement).toMatchObject({ outcome: "disagrees", counts: { disagrees: 1 } });
+  expect(print(result)).toMatch(
+    /^a \/ b .* disagrees +36\.8x \(.* to .*\), better +0\.04\d*x \(.* to .*\), worse$/m,
+  );
+  expect(result.claims).toMatchObject([{ verdict: "fails", holds: "here" }]);
+  // Speeds belong to a machine.
+  expect(claimsExit(result)).toBe(0);
+});
+
+test.each<[string, Rates, Rates, string | undefined]>([
+  ["a machine that is twice as fast", { a: 200, b: 100 }, { a: 440, b: 200 }, "agrees"],
+  ["equivalent entries", { a: 101, b: 100 }, { a: 100, b: 101 }, "agrees"],
+  ["a lead that has shrunk", { a: 3600, b: 100 }, { a: 120, b: 100 }, "changed"],
+  ["a lead that has grown", { a: 120, b: 100 }, { a: 3600, b: 100 }, "changed"],
+  ["a lead that is gone", { a: 130, b: 100 }, { a: 100, b: 100 }, "disagrees"],
+  ["a new lead", { a: 100, b: 100 }, { a: 100, b: 120 }, "disagrees"],
+  ["a noisy repeat", { a: 130, b: 100 }, { a: [90, 130, 170], b: 100 }, "inconclusive"],
+  ["a noisy original", { a: [90, 130, 170], b: 100 }, { a: 130, b: 100 }, undefined],
+  ["a large lead after a tie", { a: [90, 100, 120], b: 100 }, { a: 3000, b: 100 }, "changed"],
+  ["a missing entry", { a: 400, b: 200, c: 100 }, { a: 400, b: 200 }, "inconclusive"],
+])("the outcome for %s", (_, before, now, outcome) => {
+  expect(repeat(before, now).agreement!.outcome).toBe(outcome);
+});
+
+test("an inconclusive pair comes with the runs that would decide", () => {
+  const text = print(repeat({ a: 130, b: 100 }, { a: [90, 130, 170], b: 100 }));
+  expect(text).toMatch(/For the inconclusive pairs about \d+ runs of each would decide/);
+});
+
+test("what was not compared is listed with the reason", () => {
+  const rates = { a: 800, b: 400, broken: 200, noisy: [300, 400, 560] };
+  const now = makeRows({ ...rates, added: 50 }, (row) => ({ errors: +(row.engine === "broken") }));
+  const once = makeRows({ a: [2], b: [1] }, () => ({ benchmark: "once" }));
+  const text = print(repeat([...makeRows({ ...rates, gone: 10 }), ...once], [...now, ...once]));
+  expect(text).toContain("(now: missing): gone in workloada.");
+  expect(text).toContain("(now: 1 operations failed): broken in workloada.");
+  expect(text).toContain("(in the original: missing): added in workloada.");
+  expect(text).toContain("(in the original: fewer than 3 runs): a in once and b in once.");
+  expect(text).toMatch(/\(inconclusive in the original\): .*noisy \/ b in workloada/);
+});
+
+test("entries are compared by the rate that ranks them in the report", () => {
+  const settle = (share: number) => {
+    return makeRows({ lazy: 1000, eager: 100 }, ({ engine, opsPerSec }) => {
+      return { settled: { ms: 1, opsPerSec: engine === "lazy" ? share * opsPerSec : opsPerSec } };
+    });
+  };
+  expect(repeat(settle(0.5), settle(0.02)).agreement!.pairs).toMatchObject([
+    { metric: "settledOpsPerSec", outcome: "disagrees" },
+  ]);
+  expect(repeat({ lazy: 1000, eager: 100 }, settle(0.5)).agreement).toMatchObject({
+    outcome: "inconclusive",
+    notCompared: [{ reason: "now: ranked by settledOpsPerSec instead of opsPerSec" }],
+  });
+});
+
+test("in open loop they are compared by p99, of which less is better", () => {
+  const loop = { kind: "open", arrivals: "constant", ratePerSec: 100 } as Row["loop"];
+  const measure = (p99: Rates) => {
+    return makeRows(p99, (row) => {
+      return { loop, opsPerSec: 100, latencyNs: { ...ROW.latencyNs!, p99: row.opsPerSec } };
+    });
+  };
+  const { agreement } = repeat(measure({ a: 900, b: 300 }), measure({ a: 300, b: 900 }));
+  expect(agreement!.pairs).toMatchObject([
+    { metric: "p99", a: "b", before: { verdict: "better" }, now: { verdict: "worse" } },
+  ]);
+});
+
+test("two hundred entries fit on a screen, with the pair that disagrees first", () => {
+  const rates = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`e${i}`, 1.3 ** i]));
+  const result = repeat(rates, { ...rates, e70: rates.e71!, e71: rates.e70! });
+  const lines = claimsTable(result);
+  expect(lines[1]).toMatch(/^e71 \/ e70 .* disagrees/);
+  expect(lines.length).toBeLessThan(45);
+  expect(lines.join("\n")).toMatch(/19.900 pairs: 1 disagrees/);
+});
+
+test.each([
+  { stores: 2, runs: 3, workloads: 1, noise: 0.02, step: 1 },
+  { stores: 2, runs: 5, workloads: 1, noise: 0.01, step: 1.045 },
+  { stores: 7, runs: 3, workloads: 1, noise: 0.3, step: 1 },
+  { stores: 2, runs: 5, workloads: 20, noise: 0.025, step: 1 },
+])("unchanged stores disagree or change in at most 5 % of the repeats: %j, seed 7", (shape) => {
+  const random = new Random(7);
+  const drawFactor = (deviation: number) => Math.exp(deviation * drawNormal(random));
+  const measure = () => {
+    return Array.from({ length: shape.workloads }, (_, workload) => {
+      const drift = Array.from({ length: shape.runs }, () => drawFactor(0.2));
+      const rates = Array.from({ length: shape.stores }, (_, i) => {
+        return [`s${i}`, drift.map((it) => 1000 * shape.step ** i * it * drawFactor(shape.noise))];
+      });
+      return makeRows(Object.fromEntries(rates), () => ({ benchmark: `w${workload}` }));
+    }).flat();
+  };
+  const trials = shape.stores * shape.workloads > 2 ? 200 : 1000;
+  let alarms = 0;
+  for (let i = 0; i < trials; i++) {
+    const { outcome } = findAgreement(makeResult(measure()), measure());
+    if (outcome === "disagrees" || outcome === "changed") alarms++;
+  }
+  expect(alarms / trials).toBeLessThanOrEqual(0.05);
+});
+
+test("publish notices an edited outcome, claim or value", () => {
+  const result = repeat({ a: 300, b: 100 }, { a: 100, b: 300 });
+  const agreement = result.agreement!;
+  expect(checkAgreement(JSON.parse(JSON.stringify(result)))).toEqual([]);
+  const claims = [{ ...result.claims![0]!, verdict: "holds" as const }];
+  expect(checkAgreement({ ...result, claims })).toEqual([expect.stringContaining("the claim")]);
+  const edited = { ...result, claims, agreement: { ...agreement, outcome: "agrees" as const } };
+  expect(checkAgreement(edited)).toEqual([expect.stringContaining("does not follow")]);
+  expect(checkAgreement({ ...edited, agreement: { ...edited.agreement, method: 99 } })).toEqual([
+    expect.stringContaining("update ringbench"),
+  ]);
+  expect(checkAgreement({ ...result, claims: [] })).toEqual([]);
+  expect(checkAgreement({ ...result, rows: makeRows({ a: 300, b: 100 }) })).toHaveLength(2);
+  expect(checkAgreement({ ...result, rows: makeRows({ a: 100, b: 200 }) })).toEqual([
+    expect.stringContaining("values of b in workloada"),
+  ]);
+});

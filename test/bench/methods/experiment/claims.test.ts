@@ -1,0 +1,64 @@
+import { expect, test } from "vitest";
+import {
+  checkClaims,
+  judgeAgain,
+  judgeExperiment,
+} from "../../../../bench/methods/experiment/claims.ts";
+import { parseExperiment } from "../../../../bench/spec/experiment-file.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
+import { planned } from "../../plan/plans.ts";
+
+test("a claim about an entry whose engine is not installed is undecided", async () => {
+  const lines = [
+    "engine: [{name: rocksdb, as: theirs}, {name: lsm, as: ours}]",
+    "workload: workloada",
+    "claims: [ours opsPerSec > theirs, ours opsPerSec > 1]",
+  ];
+  const { runs } = await planned(...lines);
+  const experiment = parseExperiment(lines.join("\n"));
+  const absent = [{ engine: "rocksdb", reason: "it is not installed" }];
+  expect(checkClaims(experiment, runs, absent)).toContain("1 comparison:");
+  expect(judgeExperiment(experiment, runs, [], { absent })).toMatchObject([
+    { verdict: "undecided", reason: "it is not installed" },
+    { verdict: "undecided", reason: "it has not run" },
+  ]);
+  expect(() => checkClaims(experiment, runs, [])).toThrow('unknown word "theirs"');
+});
+
+test("stale reads of an engine alone are refused before it runs", async () => {
+  const claim = "claims: [staleReads < 1 %]";
+  const planOf = async (...more: string[]) => {
+    const lines = ["engine: memory", "workload: write-read", claim, ...more];
+    const { runs } = await planned(...lines);
+    return () => checkClaims(parseExperiment(lines.join("\n")), runs, []);
+  };
+  expect(await planOf()).toThrow("an engine alone has no staleReads");
+  expect(await planOf("target: sim")).not.toThrow();
+});
+
+/** A run in virtual time for each number of stale reads. */
+function resultWith(...staleReads: readonly number[]) {
+  const rows = staleReads.map((stale, i) => ({
+    ...{ engine: "memory", benchmark: "write-read", run: 1, target: "sim", factors: { r: i + 1 } },
+    ...{ operations: 10_000, opsPerSec: 1000, errors: 0, stats: {}, partial: false },
+    staleness: { reads: 10_000, staleReads: stale },
+  }));
+  return makeResult(
+    rows.map((row) => ({ ...makeRow({ intervals: 2 }), ...row }) as unknown as Row),
+  );
+}
+
+test("run RESULT notices stale reads where there were none", () => {
+  const before = resultWith(0);
+  expect(judgeAgain(before, before.rows).claims).toMatchObject([{ verdict: "holds" }]);
+  expect(judgeAgain(before, resultWith(2000).rows).claims).toMatchObject([{ verdict: "fails" }]);
+});
+
+test("all that run RESULT compares shares the error", () => {
+  const widthOf = (result: ReturnType<typeof resultWith>) => {
+    const [low, high] = judgeAgain(result, result.rows).claims[0]!.interval!;
+    return high - low;
+  };
+  expect(widthOf(resultWith(500, 500, 500, 500))).toBeGreaterThan(1.2 * widthOf(resultWith(500)));
+});

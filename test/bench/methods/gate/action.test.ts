@@ -1,0 +1,302 @@
+// The step for GitHub workflows, in the repository of a user: one engine in TypeScript that its own
+// build compiles. The steps of action.yml are run with bash, as a runner does.
+
+import { execFileSync, spawnSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { parse } from "yaml";
+import { engineNames } from "../../../../engines/registry.ts";
+import { installNpm, NPM_VERSIONS } from "../../../support/npm-versions.ts";
+
+interface Action {
+  readonly inputs: Readonly<Record<string, { readonly default: string }>>;
+  readonly runs: {
+    readonly steps: readonly {
+      readonly run: string;
+      readonly env?: Readonly<Record<string, string>>;
+    }[];
+  };
+}
+
+const ROOT = process.cwd();
+const ZEROS = "0".repeat(40);
+const action = parse(fs.readFileSync("action.yml", "utf8")) as Action;
+let room = "";
+let repository = "";
+
+beforeAll(() => {
+  room = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-action-")));
+  repository = path.join(room, "repository");
+  fs.mkdirSync(repository);
+  git("init", "--quiet", "--initial-branch", "main");
+  commit("begin", { "README.md": "An engine is to come.\n" });
+});
+afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
+
+function git(...words: string[]): string {
+  const who = ["-c", "user.name=a", "-c", "user.email=a@localhost"];
+  const options = { cwd: repository, encoding: "utf8", stdio: "pipe" } as const;
+  return execFileSync("git", [...who, ...words], options).trim();
+}
+
+function commit(message: string, files: Readonly<Record<string, string>>): string {
+  for (const [name, text] of Object.entries(files)) {
+    fs.mkdirSync(path.dirname(path.join(repository, name)), { recursive: true });
+    fs.writeFileSync(path.join(repository, name), text);
+  }
+  git("add", ".");
+  git("commit", "--quiet", "-m", message);
+  return git("rev-parse", "HEAD");
+}
+
+/** What GitHub puts in place of `${{ a.b || c.d }}`. */
+function filledIn(text: string, context: object): string {
+  return text.replace(/\$\{\{(.*?)\}\}/g, (_, expression: string) => {
+    const values = expression.split("||").map((term) => {
+      const names = term.trim().split(".");
+      return names.reduce<unknown>((value, name) => Object(value)[name], context);
+    });
+    return String(values.find(Boolean) ?? "");
+  });
+}
+
+/** What GitHub tells a job of its event: the payload, and variables that begin with GITHUB_. */
+interface Event {
+  readonly EVENT_NAME?: string;
+  readonly REF?: string;
+  readonly SHA?: string;
+  readonly payload?: Readonly<Record<string, unknown>>;
+}
+
+/** A pull request as GitHub has merged it for the test. Its payload has a base that is outdated. */
+function requestFor(target: string, outdated = target): Event {
+  const head = git("rev-parse", "HEAD");
+  git("switch", "--quiet", "--detach", target);
+  git("merge", "--quiet", "--no-ff", "-m", "a request", head);
+  const payload = { before: outdated, pull_request: { base: { sha: outdated } } };
+  const SHA = git("rev-parse", "HEAD");
+  return { EVENT_NAME: "pull_request", REF: "refs/pull/7/merge", SHA, payload };
+}
+
+/** Runs the steps in the checkout as it is now. */
+function runAction(event: Event, given: Readonly<Record<string, string>>) {
+  const { EVENT_NAME = "workflow_dispatch", REF = "refs/heads/main", SHA = "", payload } = event;
+  const github = { event: { repository: { default_branch: "main" }, ...payload } };
+  const defaults = Object.entries(action.inputs).map(([name, input]) => {
+    return [name, filledIn(input.default, { github })];
+  });
+  const inputs = { ...Object.fromEntries(defaults), ...given };
+  const output = path.join(room, "output");
+  const summary = path.join(room, "summary.md");
+  for (const file of [output, summary]) fs.writeFileSync(file, "");
+  const eventFile = path.join(room, "event.json");
+  fs.writeFileSync(eventFile, JSON.stringify(github.event));
+  let log = "";
+  for (const { run, env = {} } of action.runs.steps) {
+    const own = Object.entries(env).map(([name, text]) => [
+      name,
+      filledIn(text, { github, inputs }),
+    ]);
+    const { status, stdout, stderr } = spawnSync("bash", ["-eo", "pipefail", "-c", run], {
+      cwd: repository,
+      encoding: "utf8",
+      env: {
+        ...process.env,
+        ...{ GITHUB_ACTIONS: "true", GITHUB_ACTION_PATH: ROOT, RUNNER_TEMP: room },
+        ...{ GITHUB_OUTPUT: output, GITHUB_STEP_SUMMARY: summary, GITHUB_EVENT_PATH: eventFile },
+        ...{ GITHUB_EVENT_NAME: EVENT_NAME, GITHUB_REF: REF, GITHUB_SHA: SHA },
+        ...Object.fromEntries(own),
+      },
+    });
+    log += stdout + stderr;
+    if (status !== 0) return { status, log, verdict: "", summary: "" };
+  }
+  const verdict = fs.readFileSync(output, "utf8").trim();
+  return { status: 0, log, verdict, summary: fs.readFileSync(summary, "utf8") };
+}
+
+const TSC = path.join(ROOT, "node_modules/typescript/bin/tsc");
+const BUILD = `"${process.execPath}" "${TSC}" -p .`;
+const COMMAND = "engines --engines ./dist/mine.js --benchmarks fillrandom --records 200";
+const inputs = { build: BUILD, command: COMMAND, runs: "6", together: "false" };
+const compiler = { module: "nodenext", outDir: "dist", rootDir: "src", noCheck: true, types: [] };
+const PROJECT = {
+  ".gitignore": "node_modules\ndist\nresults\ngate.xml\n",
+  "package.json": '{ "private": true, "type": "module", "scripts": {} }\n',
+  "tsconfig.json": JSON.stringify({ compilerOptions: compiler }),
+  "src/mine.ts": fs.readFileSync("docs/examples/tiny-engine.ts", "utf8"),
+};
+
+test("an engine comes to a repository, and is changed", () => {
+  const alone = runAction({}, inputs);
+  expect(alone, "by hand, on the only commit").toMatchObject({ status: 0, verdict: "verdict=new" });
+  expect(alone.log).toContain("nothing to compare with");
+
+  const empty = git("rev-parse", "HEAD");
+  git("remote", "add", "origin", repository);
+  git("update-ref", "refs/remotes/origin/main", empty);
+  git("switch", "--quiet", "--create", "engine");
+  const added = commit("an engine", PROJECT);
+  const request = runAction(requestFor(empty), inputs);
+  expect(request, "a pull request that brings the engine").toMatchObject({
+    ...{ status: 0, verdict: "verdict=new" },
+    summary: expect.stringContaining("new: tiny fillrandom opsPerSec"),
+  });
+
+  git("switch", "--quiet", "engine");
+  git("update-ref", "refs/remotes/origin/main", added);
+  commit("a change", { "src/mine.ts": `${PROJECT["src/mine.ts"]}\n// Better.\n` });
+  const limit = { ...inputs, metrics: "opsPerSec > 1" };
+  const push = runAction({ EVENT_NAME: "push", payload: { before: ZEROS } }, limit);
+  expect(push, "the first push of a branch").toMatchObject({
+    ...{ status: 0, verdict: "verdict=unchanged" },
+    log: expect.stringContaining(`base is ${added}, where head left origin/main`),
+  });
+  // Head is built by now. Base is not, and an engine that looks new each time would always pass.
+  const forced: Event = { EVENT_NAME: "push", payload: { before: "1".repeat(40) } };
+  for (const event of [{}, forced]) {
+    const unbuilt = runAction(event, { ...limit, build: "" });
+    expect(unbuilt, "by hand, and pushed by force").toMatchObject({
+      ...{ status: 70, verdict: "" },
+      log: expect.stringMatching(`base is ${added}, [^]*no ./dist/mine.js .*--build`),
+    });
+  }
+});
+
+test("each event has its base, also where actions/checkout has fetched one commit", () => {
+  // What is told of the base comes before the build, which ends at once.
+  const baseFor = (event: Event) => {
+    const { log } = runAction(event, { build: "false" });
+    return /base is (\w+)/.exec(log)?.[1] ?? log;
+  };
+  const source = path.join(room, "source");
+  repository = source;
+  fs.mkdirSync(source);
+  git("init", "--quiet", "--initial-branch", "main");
+  const [first, second] = ["1", "2"].map((text) => commit(text, { text }));
+  const third = commit("3", { text: "3" });
+  expect(baseFor({ EVENT_NAME: "push", payload: { before: first } }), "two pushed").toBe(first);
+  expect(baseFor({}), "by hand").toBe(second);
+
+  git("switch", "--quiet", "--create", "note", first!);
+  commit("a note", { note: "" });
+  const request = requestFor(third, second);
+  expect(baseFor(request), "a request that is behind").toBe(third);
+  git("update-ref", String(request.REF), "HEAD");
+  git("switch", "--quiet", "note");
+
+  repository = path.join(room, "shallow");
+  fs.mkdirSync(repository);
+  git("init", "--quiet");
+  git("remote", "add", "origin", `file://${source}`);
+  git("fetch", "--quiet", "--depth=1", "origin", `+${request.SHA}:refs/remotes/pull/7/merge`);
+  git("switch", "--quiet", "--detach", "refs/remotes/pull/7/merge");
+  expect(baseFor(request), "one commit").toBe(third);
+});
+
+test("pull_request_target fails on the default branch, and a merge group has its parent", () => {
+  const source = path.join(room, "queue");
+  repository = source;
+  fs.mkdirSync(source);
+  git("init", "--quiet", "--initial-branch", "main");
+  const main = commit("main", { text: "main" });
+  git("switch", "--quiet", "--create", "queue");
+  // A queue that rebases has several commits for one request.
+  const [ahead, , SHA] = ["ahead", "first", "second"].map((text) => commit(text, { text }));
+  git("switch", "--quiet", "main");
+  const payload = { pull_request: { head: { sha: SHA } } };
+  expect(
+    runAction({ EVENT_NAME: "pull_request_target", SHA: main, payload }, { build: "false" }),
+  ).toMatchObject({
+    ...{ status: 64, verdict: "" },
+    log: expect.stringContaining(`head is neither ${SHA!.slice(0, 10)}`),
+  });
+
+  // By default actions/checkout fetches one commit.
+  repository = path.join(room, "queue-shallow");
+  fs.mkdirSync(repository);
+  git("init", "--quiet");
+  git("remote", "add", "origin", `file://${source}`);
+  git("fetch", "--quiet", "--depth=1", "origin", "queue");
+  git("switch", "--quiet", "--detach", "FETCH_HEAD");
+  const group: Event = {
+    ...{ EVENT_NAME: "merge_group", REF: "refs/heads/gh-readonly-queue/main/pr-7", SHA: SHA! },
+    payload: { merge_group: { base_sha: ahead } },
+  };
+  const engine = path.join(ROOT, "docs/examples/tiny-engine.ts");
+  const command = COMMAND.replace("./dist/mine.js", engine);
+  const limit = { ...inputs, build: "", command, metrics: "opsPerSec > 1" };
+  expect(runAction(group, limit)).toMatchObject({
+    ...{ status: 0, verdict: "verdict=unchanged" },
+    log: expect.stringContaining(`base is ${ahead}, the parent of the merge group`),
+  });
+});
+
+const whenNightly = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1");
+
+whenNightly.each(NPM_VERSIONS)(
+  "nightly: npm %i installs all engines, and no tools",
+  async (npm) => {
+    const copy = path.join(room, `action-${npm}`);
+    for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0")) {
+      if (file !== "") fs.cpSync(file, path.join(copy, file));
+    }
+    const env = await installNpm(npm, `${copy}-npm`, { ...process.env, GITHUB_ACTION_PATH: copy });
+    const { run } = action.runs.steps[0]!;
+    const installed = spawnSync("bash", ["-eo", "pipefail", "-c", run], { env, encoding: "utf8" });
+    expect(installed.status, installed.stderr).toBe(0);
+    const packages = path.join(copy, "node_modules");
+    const { devDependencies } = JSON.parse(fs.readFileSync("package.json", "utf8"));
+    const unwanted = Object.keys(devDependencies).filter((name) => {
+      return !["node", "@types/node"].includes(name) && fs.existsSync(path.join(packages, name));
+    });
+    expect(unwanted).toEqual([]);
+    const words = ["--engines", engineNames().join(","), "--benchmarks", "fillrandom", "--json"];
+    const main = ["bench/cli/main.ts", "engines", "--records", "100", ...words];
+    const node = path.join(packages, ".bin/node");
+    const measured = spawnSync(node, main, { cwd: copy, encoding: "utf8" });
+    expect(measured.stderr).not.toContain("left out");
+    expect(JSON.parse(measured.stdout).rows).toHaveLength(engineNames().length);
+  },
+);
+
+whenNightly("nightly: an engine that is compiled with the types of the package", () => {
+  const npm = (cwd: string, ...words: string[]) => {
+    const env = { ...process.env, npm_config_prefer_offline: "true" };
+    return execFileSync("npm", words, { cwd, env, encoding: "utf8", stdio: "pipe" }).trim();
+  };
+  const tarball = npm(ROOT, "pack", "--silent", "--pack-destination", room).split("\n").at(-1)!;
+  const { devDependencies } = JSON.parse(fs.readFileSync("package.json", "utf8"));
+  const wanted = ["typescript", "@types/node"].map((name) => `${name}@${devDependencies[name]}`);
+  repository = path.join(room, "typed");
+  fs.mkdirSync(repository);
+  git("init", "--quiet", "--initial-branch", "main");
+  fs.copyFileSync(path.join(room, tarball), path.join(repository, tarball));
+  const manifest = { private: true, type: "module", scripts: { build: "tsc" } };
+  const begun = commit("begin", {
+    ".gitignore": PROJECT[".gitignore"],
+    "package.json": JSON.stringify(manifest),
+  });
+  npm(repository, "install", "--save-dev", "--no-audit", "--no-fund", `./${tarball}`, ...wanted);
+  const { noCheck: _, ...options } = compiler;
+  const compilerOptions = { ...options, strict: true, types: ["node"] };
+  const added = commit("an engine", {
+    "tsconfig.json": JSON.stringify({ compilerOptions }),
+    "src/mine.ts": PROJECT["src/mine.ts"],
+  });
+  const given = { ...inputs, build: "npm ci && npm run build" };
+  const first = runAction(requestFor(begun), given);
+  expect(first.verdict, first.log).toBe("verdict=new");
+  git("switch", "--quiet", "--detach", added);
+  commit("a change", { "src/mine.ts": `${PROJECT["src/mine.ts"]}\n// Better.\n` });
+  const limit = { ...given, metrics: "opsPerSec > 1" };
+  const second = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
+  expect(second.verdict, second.log).toBe("verdict=unchanged");
+  commit("a slip", {
+    "src/mine.ts": PROJECT["src/mine.ts"].replace("fileSystem,", "fileSytem,"),
+  });
+  const slip = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
+  expect([slip.status, slip.log]).toEqual([70, expect.stringContaining("fileSytem")]);
+});

@@ -1,0 +1,379 @@
+// The gate on generated rows whose speed, compaction debt, memory and errors are known.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { afterAll, describe, expect, test } from "vitest";
+import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/change-points.ts";
+import { DEFAULT_RULES, type Judgement, judgeSets } from "../../../../bench/methods/gate/judge.ts";
+import {
+  gateDocument,
+  judgementJunit,
+  judgementMarkdown,
+  judgementText,
+} from "../../../../bench/methods/gate/judgement-text.ts";
+import { addToHistory, readHistory } from "../../../../bench/methods/gate/run-history.ts";
+import {
+  baselineText,
+  explainMetric,
+  isSpeed,
+  parseBaseline,
+  parseWanted,
+  type RunSet,
+  runSetOf,
+} from "../../../../bench/methods/gate/run-set.ts";
+import {
+  figureTrendOf,
+  overallOf,
+  trendsOf,
+  trendText,
+} from "../../../../bench/methods/gate/trend.ts";
+import { inTurn, runTrial, type Side } from "../../../../bench/methods/gate/trial.ts";
+import { METRICS } from "../../../../reports/analysis/metrics.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
+import { normal } from "./noise.ts";
+
+const ROW: Row = { ...makeRow({ intervals: 1, warmupIntervals: 0 }), intervals: [], stats: {} };
+const [READ] = ROW.perOperation;
+
+interface Version {
+  /** Milliseconds per operation, paid at once and later. */
+  readonly nowMs?: number;
+  readonly laterMs?: number;
+  readonly memoryBytes?: number;
+  readonly runs?: number;
+  readonly benchmarks?: readonly string[];
+  readonly over?: (run: number) => Partial<Row>;
+}
+
+const EAGER: Version = { nowMs: 1, laterMs: 0.01 };
+const POSTPONING: Version = { nowMs: 0.1, laterMs: 0.91 };
+const LAZY: Version = { nowMs: 0.1, laterMs: 20 };
+
+function measure(seed: number, version: Version = {}): RunSet {
+  const { nowMs = 1, laterMs = 0.01, memoryBytes = 1e8, runs = 10 } = version;
+  const random = new Random(seed);
+  const noise = () => Math.exp(0.02 * normal(() => random.nextDouble()));
+  const rows = (version.benchmarks ?? ["fillrandom"]).flatMap((benchmark) => {
+    return Array.from({ length: runs }, (_, i): Row => {
+      const [now, later] = [nowMs * noise(), laterMs * noise()];
+      const ns = 1e6 * now;
+      return {
+        ...{ ...ROW, engine: "db", benchmark, run: i + 1, opsPerSec: 1000 / now },
+        latencyNs: { ...ROW.latencyNs!, p50: ns, p99: 3 * ns },
+        settled: { ms: later * ROW.operations, opsPerSec: 1000 / (now + later) },
+        costs: { ...ROW.costs!, peakAnonymousBytes: memoryBytes * noise() },
+        ...version.over?.(i + 1),
+      };
+    });
+  });
+  return runSetOf(makeResult(rows));
+}
+
+const parseAll = (texts: readonly string[]) => {
+  return texts.length === 0 ? undefined : texts.map((text) => parseWanted(text)!);
+};
+
+function gate(base: RunSet, head: RunSet, ...texts: string[]): Judgement {
+  const options = { rules: DEFAULT_RULES, allowDifferent: false };
+  return judgeSets(base, head, { ...options, wanted: parseAll(texts) });
+}
+
+async function gateAb(version: (side: Side, count: number) => Version, ...texts: string[]) {
+  let count = 0;
+  const judgement = await runTrial({
+    ...{ rules: DEFAULT_RULES, allowDifferent: false, maxRuns: 20, wanted: parseAll(texts) },
+    measure: inTurn(async (side) => measure(++count, { ...version(side, count), runs: 1 })),
+  });
+  return judgement!;
+}
+
+const listGated = ({ metrics }: Judgement) => metrics.map(({ head }) => head.figure);
+const save = (set: RunSet) => parseBaseline(JSON.parse(baselineText(set)), "baseline.json");
+/** Returns what an earlier release would have kept. */
+const keepSpeed = (set: RunSet): RunSet => {
+  return { ...set, metrics: set.metrics.filter(({ figure }) => isSpeed(figure)) };
+};
+const readOnly = (found: number) => (): Partial<Row> => {
+  const OK = found * READ!.count;
+  return { perOperation: [{ ...READ!, returns: { OK, NOT_FOUND: READ!.count - OK } }] };
+};
+
+const base = measure(1, EAGER);
+
+describe("a benchmark that writes", () => {
+  test.each([
+    ["postpones compactions", POSTPONING, "unchanged"],
+    ["postpones more than it saves", LAZY, "regressed"],
+    ["only compacts more slowly", { laterMs: 1 }, "regressed"],
+    ["is faster", { nowMs: 0.5 }, "improved"],
+    ["postpones, and is faster in all", { nowMs: 0.1, laterMs: 0.4 }, "improved"],
+  ])("a commit that %s", async (_, version, verdict) => {
+    expect(gate(base, measure(2, version)).verdict).toBe(verdict);
+    expect(gate(save(base), save(measure(2, version))).verdict).toBe(verdict);
+    expect((await gateAb((side) => (side === "base" ? EAGER : version))).verdict).toBe(verdict);
+  });
+
+  test("compactions that are never done are no gain, and alone are no alarm", () => {
+    const never: Version = { nowMs: 0.1, over: () => ({ compactionLeftBytes: 1e9 }) };
+    expect(gate(base, measure(2, never)).verdict).toBe("insufficient");
+    expect(gate(measure(1, never), measure(2, never)).verdict).toBe("unchanged");
+  });
+
+  test("a postponing head does not pass because its compactions vary", () => {
+    const over = (run: number) => ({ settled: { ms: 1, opsPerSec: run % 3 === 0 ? 5000 : 100 } });
+    expect(gate(base, measure(2, { nowMs: 0.1, over })).verdict).toBe("insufficient");
+  });
+
+  test("postponing is no improvement of a named rate either, but a better tail alone is", () => {
+    const named = gate(base, measure(2, POSTPONING), "opsPerSec");
+    expect(named.verdict).toBe("unchanged");
+    expect(judgementText(named)).toContain("head postpones compactions");
+    const over = (run: number) => ({ latencyNs: { ...ROW.latencyNs!, p50: 1e6, p99: 2e6 + run } });
+    expect(gate(base, measure(2, { over })).verdict).toBe("improved");
+  });
+
+  test.each([
+    [1, 6],
+    [2, 6],
+    [5, 7],
+    [7, 7],
+  ])("of %i benchmarks no metric is displaced, and %i runs suffice", (count, runs) => {
+    const benchmarks = [..."abcdefg"].slice(0, count);
+    const [one, two] = [1, 2].map((nowMs) => measure(nowMs, { nowMs, benchmarks, runs }));
+    const before = gate(keepSpeed(one!), keepSpeed(two!));
+    const after = gateDocument(gate(one!, two!)).metrics;
+    expect(before.verdict).toBe("regressed");
+    expect(after.slice(0, before.metrics.length)).toEqual(gateDocument(before).metrics);
+    expect(after.slice(before.metrics.length).map(({ name }) => name)).toEqual(
+      benchmarks.slice(0, 5).map((name) => `db ${name} settledOpsPerSec`),
+    );
+  });
+
+  test("a benchmark that only reads is gated as before", () => {
+    const rows = [1, 2].map((run) => ({ ...ROW, run, perOperation: [READ!] }));
+    const set = runSetOf(makeResult(rows));
+    expect(listGated(gate(set, set))).toEqual(["opsPerSec", "p99", "p50"]);
+  });
+
+  test("an old baseline is compared as before, with a note", () => {
+    const found = gate(save(keepSpeed(base)), measure(2, LAZY));
+    expect([found.verdict, listGated(found)]).toEqual(["improved", ["opsPerSec", "p99", "p50"]]);
+    expect(found.notes.join()).toContain("base has no settledOpsPerSec");
+  });
+});
+
+describe("a named metric", () => {
+  test("doubled memory fails only where it is named, in every output", () => {
+    const head = measure(2, { memoryBytes: 2e8 });
+    expect(gate(base, head).verdict).toBe("unchanged");
+    expect(gate(base, head, "fillrandom").metrics).toHaveLength(7);
+    expect(gate(base, measure(2, { memoryBytes: 1.1e8 }), "memory within 20 %").verdict).toBe(
+      "unchanged",
+    );
+    expect(gate(base, { ...head, gate: ["memory within 20 %"] }).verdict).toBe("regressed");
+    const found = gate(save(base), head, "memory within 20 %");
+    expect(judgementMarkdown(found)).toMatch(/regressed: db fillrandom peakAnonymousBytes \+/);
+    expect(judgementJunit(found)).toMatch(/<failure.*from 9\d\.\d\sMiB to 1\d\d\sMiB/);
+    expect(gate(head, head, "memory < 150 MB").verdict).toBe("regressed");
+  });
+
+  test.each(METRICS)("$name has its direction, by every name", (metric) => {
+    const { name, unit, aliases, better } = metric;
+    const [low, high] = [0.1, 0.2].map((value): RunSet => {
+      const values = [1, 2, 3, 4, 5, 6].map((run) => value + run / 1000);
+      const runs = { ...base.metrics[0]!, name: `db fillrandom ${name}`, figure: name, unit };
+      return save({ ...base, metrics: [{ ...runs, values }] });
+    });
+    for (const each of [name, ...aliases]) {
+      const { verdict } = gate(low!, high!, `${each} within 20 %`);
+      expect(verdict, each).toBe(better === "lower" ? "regressed" : "improved");
+    }
+  });
+
+  test("a statistic of the engine may not change either way, and takes two limits", () => {
+    const [few, many] = [10, 20].map((files) => measure(1, { over: () => ({ stats: { files } }) }));
+    expect(gate(save(few!), many!, "stats.files").verdict).toBe("regressed");
+    expect(gate(many!, few!, "stats.files").verdict).toBe("regressed");
+    expect(gate(few!, few!, "stats.files < 10", "stats.files > 10").verdict).toBe("unchanged");
+    expect(gate(few!, few!, "stats.files < 30", "stats.files > 11").verdict).toBe("regressed");
+  });
+
+  test("does not pass if one side lacks it", () => {
+    const old = keepSpeed(base);
+    const found = gate(old, base, "p99", "memory");
+    expect(found.verdict).toBe("insufficient");
+    expect(judgementText(found)).toContain("base has no peakAnonymousBytes");
+    expect(gate(base, old, "memory < 1 GB").verdict).toBe("insufficient");
+    expect(gate(old, base, "memory < 1 GB").verdict).toBe("unchanged");
+    expect(() => gate(old, old, "p99", "memory")).toThrow('no metric is "memory"');
+  });
+
+  test("does not pass if it is unusable in a run, which the speed survives", () => {
+    const over = (run: number) => ({
+      stats: { writeAmplification: 3, compactionDebtBytes: run === 4 ? 1e9 : 0 },
+    });
+    const set = measure(1, { over });
+    const found = gate(set, set, "opsPerSec", "writeAmplification < 5x");
+    expect(found.metrics.map(({ verdict }) => verdict)).toEqual(["unchanged", "insufficient"]);
+    expect(found.metrics[1]!.reason).toContain("1 of 10 runs of head: compactions were behind");
+  });
+
+  const speed = ["opsPerSec", "p99", "p50", "mean", "p95", "p999", "max"];
+  test.each([
+    ["memory within 20 %", ["peakAnonymousBytes"], "the metric"],
+    ["fillrandom memory < 500 MB", ["peakAnonymousBytes"], "the metric"],
+    ["memory", speed, "a store"],
+    ["memory fillrandom within 3 %", speed, "a store"],
+    ["memory < 5 ms", speed.slice(1), "a store"],
+    ["memory > 50", ["opsPerSec"], "a store"],
+    ["memory fillrandom p99", ["p99"], undefined],
+    ["p99 memory < 5 ms", ["p99"], undefined],
+    ["memory memory", ["peakAnonymousBytes"], undefined],
+  ])("with the engine memory: %s", (text, gated, reading) => {
+    const set = measure(1, { over: () => ({ engine: "memory" }) });
+    const found = gate(set, set, text);
+    expect(listGated(found)).toEqual(gated);
+    expect(/was read as (\w+ \w+)/.exec(found.notes.join())?.[1]).toBe(reading);
+  });
+
+  test.each([
+    ["p99 = 5 ms", "= is only for errors = 0"],
+    ["errors = 1", "= is only for errors = 0"],
+    ["availability < 99 %", "its limit needs >"],
+    ["staleReads < 5", "write 5 %"],
+    ["cpu < 5 MB", "which has the units ns"],
+  ])("%s is refused", (text, reason) => {
+    expect(parseWanted(text)).toBeUndefined();
+    expect(explainMetric(text)).toContain(reason);
+  });
+});
+
+describe("a metric with zeros", () => {
+  const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
+  const failing = (errors: (run: number) => number) => {
+    return measure(1, { over: (run) => ({ faults, errors: errors(run), succeeded: 1 }) });
+  };
+  const sets = {
+    none: failing(() => 0),
+    once: failing((run) => (run === 3 ? 7 : 0)),
+    always: failing((run) => run),
+  };
+
+  test.each([
+    ["none", "none", "errors", "unchanged"],
+    ["none", "always", "errors", "regressed"],
+    ["always", "none", "errors", "improved"],
+    ["none", "once", "errors", "insufficient"],
+    ["none", "none", "errors = 0", "unchanged"],
+    ["none", "once", "errors = 0", "regressed"],
+    ["none", "once", "errors <= 7", "unchanged"],
+  ] as const)("from %s to %s, %s is %s", (before, after, text, verdict) => {
+    const found = gate(save(sets[before]), sets[after], text);
+    expect(found.verdict).toBe(verdict);
+    expect(judgementText(found) + judgementJunit(found)).not.toMatch(/NaN|Infinity/);
+  });
+
+  test("one run with errors fails gate ab without a second round", async () => {
+    const found = await gateAb((_, count) => {
+      return { over: () => ({ faults, errors: count === 2 ? 1 : 0, succeeded: 1 }) };
+    }, "errors = 0");
+    expect(found.verdict).toBe("regressed");
+  });
+});
+
+describe("a head that is faster by other work is not improved", () => {
+  test("rows that are not comparable, also if only one run of gate ab has them", async () => {
+    const over = () => ({ incomparable: "it found 0 keys, and others 400" });
+    const found = gate(base, measure(2, { nowMs: 0.1, over }));
+    expect(found.verdict).toBe("insufficient");
+    expect(found.notes.join()).toContain("it found 0 keys");
+    const trial = await gateAb((side, count) => {
+      return side === "base" ? EAGER : { nowMs: 0.1, ...(count === 2 && { over }) };
+    });
+    expect(trial.verdict).toBe("insufficient");
+  });
+
+  test("reads that find no key, with no other store in the result", () => {
+    const blind = measure(2, { nowMs: 0.1, over: readOnly(0) });
+    const found = gate(save(measure(1, { over: readOnly(1) })), blind);
+    expect(found.verdict).toBe("insufficient");
+    expect(found.metrics[0]!.reason).toContain("0 % of the reads found their record, and 100 %");
+    expect(gate(measure(1, { over: readOnly(0) }), blind).verdict).toBe("improved");
+  });
+
+  test("runs that the time limit ended still count", () => {
+    const head = measure(2, { nowMs: 0.5, over: () => ({ cutShortOf: ROW.operations }) });
+    expect(gate(base, head).verdict).toBe("improved");
+  });
+});
+
+test("a baseline has only the names that earlier releases accept in `figures`", () => {
+  const [{ figures, metrics }] = JSON.parse(baselineText(base)).groups;
+  expect(Object.keys(figures).sort().join()).toBe("max,mean,opsPerSec,p50,p95,p99,p999");
+  expect(metrics).toHaveProperty("settledOpsPerSec");
+});
+
+describe("a history", () => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-gate-metrics-"));
+  afterAll(() => fs.rmSync(dir, { recursive: true }));
+  let files = 0;
+
+  /** Stores 14 results, of which the last 5 are of another version. */
+  function record(before: Version, after: Version, keep = (set: RunSet, _: number) => set) {
+    const file = path.join(dir, `${files++}.sqlite`);
+    const sets = Array.from({ length: 14 }, (_, i) => {
+      const set = measure(i, { ...(i < 9 ? before : after), runs: 2 });
+      return keep({ ...set, commit: `c${i}`, startedAt: `2026-01-${10 + i}` }, i);
+    });
+    addToHistory(file, sets);
+    return file;
+  }
+
+  function analyze(file: string, ...texts: string[]) {
+    const wanted = parseAll(texts);
+    const options = { settings: CHANGE_POINT_DEFAULTS, recent: 10, ...(wanted && { wanted }) };
+    return trendsOf(readHistory(file), options);
+  }
+
+  test.each([
+    ["postponed compactions", EAGER, POSTPONING, "unchanged"],
+    ["more postponed than saved", EAGER, LAZY, "regressed"],
+    ["a faster store", EAGER, { nowMs: 0.5 }, "improved"],
+    ["no key found", { over: readOnly(1) }, { nowMs: 0.5, over: readOnly(0) }, "insufficient"],
+  ])("%s", (_, before, after, verdict) => {
+    expect(overallOf(analyze(record(before, after)))).toBe(verdict);
+  });
+
+  test("finds doubled memory and the first errors, and draws them in their units", () => {
+    const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
+    const over = (errors: number) => () => ({ faults, errors });
+    const file = record({ over: over(0) }, { memoryBytes: 2e8, over: over(3) });
+    expect(overallOf(analyze(file))).toBe("unchanged");
+    const trends = analyze(file, "memory", "errors");
+    expect(trends.map((trend) => [trend.verdict, figureTrendOf(trend).y])).toEqual([
+      ["regressed", "bytes"],
+      ["regressed", "count"],
+    ]);
+    expect(trendText(trends)).toContain("  worse between c8 and c9: 0 to 3");
+  });
+
+  test("results that lack a metric are compared as before, unless it is named", () => {
+    const file = record(EAGER, LAZY, (set, i) => (i < 9 ? keepSpeed(set) : set));
+    expect(overallOf(analyze(file))).toBe("improved");
+    expect(trendText(analyze(file))).toContain("9 of 14 results lack it");
+    expect(overallOf(analyze(file, "p99", "memory"))).toBe("insufficient");
+    expect(() => analyze(file, "p99", "lostWrites")).toThrow('is "lostWrites"');
+  });
+
+  test("earlier releases see only the metrics that they know, and their files are read", () => {
+    const file = record(EAGER, EAGER);
+    using database = new DatabaseSync(file);
+    expect(database.prepare("SELECT DISTINCT figure FROM metrics").all()).toHaveLength(7);
+    database.exec("DROP TABLE other_metrics");
+    expect(analyze(file).map(({ name }) => name)).toEqual(["db fillrandom opsPerSec"]);
+  });
+});

@@ -1,0 +1,312 @@
+// The tests behind a verdict, against published tables, other programs, and plain enumeration.
+
+import { describe, expect, test } from "vitest";
+import { DEFAULT_RULES, judgeSets } from "../../../../bench/methods/gate/judge.ts";
+import {
+  holm,
+  lowestP,
+  lowestPairedP,
+  mannWhitney,
+  pairedShift,
+  shiftOf,
+  signedRank,
+} from "../../../../bench/methods/gate/rank-tests.ts";
+import { normalBelow, twoSidedP } from "../../../../reports/analysis/distributions.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { seededRandom } from "../../../reports/fixture.ts";
+import { normal } from "./noise.ts";
+import { makeRunSet } from "./run-sets.ts";
+
+const upTo = (count: number, of: (i: number) => number) =>
+  Array.from({ length: count }, (_, i) => of(i));
+
+describe("the rank-sum test", () => {
+  /** All ways to deal the pooled values, one by one. */
+  function enumerated(a: readonly number[], b: readonly number[]): [number, number] {
+    const pool = [...a, ...b];
+    const uOf = (chosen: readonly number[]) => {
+      const rest = pool.filter((_, i) => !chosen.includes(i));
+      const pairs = chosen.flatMap((i) =>
+        rest.map((y) => (pool[i]! > y ? 1 : pool[i] === y ? 0.5 : 0)),
+      );
+      return pairs.reduce((sum: number, each) => sum + each, 0);
+    };
+    const own = uOf(upTo(a.length, (i) => i));
+    let [ways, less, greater] = [0, 0, 0];
+    const deal = (from: number, chosen: readonly number[]): void => {
+      if (chosen.length === a.length) {
+        const u = uOf(chosen);
+        ways++;
+        if (u <= own) less++;
+        if (u >= own) greater++;
+        return;
+      }
+      for (let i = from; i < pool.length; i++) deal(i + 1, [...chosen, i]);
+    };
+    deal(0, []);
+    return [less / ways, greater / ways];
+  }
+
+  test("small samples, with ties and without, are what enumeration gives", () => {
+    const random = seededRandom(7);
+    for (let round = 0; round < 40; round++) {
+      const values = round % 2 === 0 ? 4 : 1000;
+      const draw = () => Math.floor(values * random());
+      const a = upTo(1 + (round % 5), draw);
+      const b = upTo(1 + ((round * 3) % 6), draw);
+      const { less, greater } = mannWhitney(a, b);
+      const [expectedLess, expectedGreater] = enumerated(a, b);
+      expect(less, `${a} against ${b}`).toBeCloseTo(expectedLess, 12);
+      expect(greater, `${a} against ${b}`).toBeCloseTo(expectedGreater, 12);
+    }
+  });
+
+  test("tables of Mann and Whitney, 1947", () => {
+    // Chances of U up to 0, 1, ... 5, by the size of the smaller sample.
+    const tables: [number, number[][]][] = [
+      [
+        3,
+        [
+          [0.25, 0.5, 0.75, 1, 1, 1],
+          [0.1, 0.2, 0.4, 0.6, 0.8, 0.9],
+          [0.05, 0.1, 0.2, 0.35, 0.5, 0.65],
+        ],
+      ],
+      [
+        5,
+        [
+          [0.166667, 0.333333, 0.5, 0.666667, 0.833333, 1],
+          [0.047619, 0.095238, 0.190476, 0.285714, 0.428571, 0.571429],
+          [0.017857, 0.035714, 0.071429, 0.125, 0.196429, 0.285714],
+          [0.007937, 0.015873, 0.031746, 0.055556, 0.095238, 0.142857],
+          [0.003968, 0.007937, 0.015873, 0.027778, 0.047619, 0.075397],
+        ],
+      ],
+    ];
+    for (const [n, rows] of tables) {
+      rows.forEach((row, index) => {
+        const m = index + 1;
+        row.forEach((chance, u) => {
+          if (u > n * m) return;
+          // A first sample that beats u of the pairs: one value above so many, the others lowest.
+          const b = upTo(n, (i) => i + 0.5);
+          const a = upTo(m, (i) => -1 - i);
+          for (let left = u, i = 0; left > 0; i++, left -= Math.min(left, n))
+            a[i] = Math.min(left, n) + i / 100;
+          expect(mannWhitney(a, b).u).toBe(u);
+          expect(mannWhitney(a, b).less).toBeCloseTo(chance, 5);
+        });
+      });
+    }
+  });
+
+  test("samples of hundreds are what R says", () => {
+    const one = upTo(500, (i) => 2 * i);
+    const two = upTo(600, (i) => 2 * i - 41);
+    const three = two.map((value, i) => (i < 30 ? one[i]! : value));
+    const found = mannWhitney(one, two);
+    expect(found.u).toBe(135_250);
+    expect(found.less).toBeCloseTo(0.002466768040708, 10);
+    expect(found.twoSided).toBeCloseTo(0.004933536081417, 10);
+    expect(found.greater).toBeCloseTo(0.997535, 5);
+    expect(mannWhitney(one, three).u).toBe(134_845);
+    expect(mannWhitney(one, three).twoSided).toBeCloseTo(0.003870381423961, 10);
+    expect(mannWhitney(one, one).twoSided).toBe(1);
+  });
+
+  test("other small cases that are published", () => {
+    const s1 = [2, 1, 3, 5];
+    expect(mannWhitney(s1, [12, 11, 13, 15]).less).toBeCloseTo(0.0142857, 6);
+    expect(mannWhitney(s1, [12, 11, 13, 15]).twoSided).toBeCloseTo(0.0285714, 6);
+    const { u, less, greater, twoSided } = mannWhitney(s1, [0, 4, 6, 7]);
+    expect([u, less, twoSided, greater].map((x) => x.toFixed(6))).toEqual([
+      "5.000000",
+      "0.242857",
+      "0.485714",
+      "0.828571",
+    ]);
+    const tied = mannWhitney(s1, [2, 2, 2, 2]);
+    expect([tied.u, tied.less, tied.twoSided, tied.greater].map((x) => x.toFixed(6))).toEqual([
+      "10.000000",
+      "0.857143",
+      "0.714286",
+      "0.357143",
+    ]);
+    expect(mannWhitney([1, -1, -1, -1], [-1, 1, 1, 1]).twoSided).toBeCloseTo(0.485714, 6);
+  });
+
+  test("the lowest p by runs a side", () => {
+    const lowest = [1, 0.3333, 0.1, 0.02857, 0.00794, 0.00216, 0.000583, 0.000155, 4.11e-5];
+    lowest.forEach((p, i) => {
+      expect(lowestP(i + 1, i + 1) / p).toBeCloseTo(1, 2);
+    });
+  });
+
+  test("where the exact law ends, the normal one goes on", () => {
+    /** Of so many ratios in their order, which one ends the interval: ratio n is e^(n / 10). */
+    const pairsBeyond = (sizeA: number, sizeB: number, tail: number): number => {
+      const base = upTo(sizeA, (i) => Math.exp(-i / 10));
+      const head = upTo(sizeB, (i) => Math.exp((i * sizeA) / 10));
+      return Math.round(10 * Math.log(shiftOf(base, head, 2 * tail).interval![0])) + 1;
+    };
+    for (const tail of [0.0005, 0.005, 0.025]) {
+      const [exact, normal] = [pairsBeyond(50, 50, tail), pairsBeyond(51, 50, tail)];
+      expect(Math.abs(normal - exact) / exact).toBeLessThan(0.04);
+    }
+  });
+});
+
+describe("the shift", () => {
+  test("is the median ratio, and turns over with its sides", () => {
+    const [base, head] = [
+      [1, 2, 3, 4, 5, 6],
+      [2, 4, 6, 8, 10, 12],
+    ];
+    const there = shiftOf(base, head, 0.05);
+    const back = shiftOf(head, base, 0.05);
+    expect(there.ratio).toBeCloseTo(2, 12);
+    expect(there.ratio * back.ratio).toBeCloseTo(1, 12);
+    expect(there.interval![0] * back.interval![1]).toBeCloseTo(1, 12);
+  });
+
+  test("its interval leaves out 1 exactly when the test finds a difference", () => {
+    const random = seededRandom(3);
+    let found = 0;
+    for (let round = 0; round < 300; round++) {
+      const factor = 1 + 0.3 * random();
+      const base = upTo(8, () => 1 + 0.2 * random());
+      const head = upTo(9, () => factor * (1 + 0.2 * random()));
+      const { interval } = shiftOf(base, head, 0.01);
+      const isFound = mannWhitney(base, head).twoSided <= 0.01;
+      expect(interval![0] > 1 || interval![1] < 1).toBe(isFound);
+      if (isFound) found++;
+    }
+    expect(found).toBeGreaterThan(30);
+    expect(found).toBeLessThan(270);
+  });
+
+  test("too few values have no interval", () => {
+    expect(shiftOf([1, 2, 3], [4, 5, 6], 0.05).interval).toBeUndefined();
+  });
+});
+
+test("Holm counts the lowest p most, and never turns their order", () => {
+  expect(holm([0.01, 0.04, 0.03, 0.005])).toEqual([0.03, 0.06, 0.06, 0.02]);
+  expect(holm([0.9, 0.8])).toEqual([1, 1]);
+  expect(holm([])).toEqual([]);
+});
+
+test("the normal law", () => {
+  expect(normalBelow(0)).toBe(0.5);
+  expect(normalBelow(1.959963984540054)).toBeCloseTo(0.975, 14);
+  expect(normalBelow(-3.090232306167813)).toBeCloseTo(0.001, 14);
+  expect(normalBelow(-40)).toBe(0);
+});
+
+test.each([
+  // Critical values as every table of the distribution has them.
+  [1, 12.706, 0.05],
+  [2, 4.303, 0.05],
+  [3, 5.841, 0.01],
+  [9, 2.262, 0.05],
+  [10, 4.587, 0.001],
+  [30, 2.042, 0.05],
+  [120, 2.617, 0.01],
+])("%d degrees of freedom, t %d: p %d", (degreesOfFreedom, t, p) => {
+  expect(twoSidedP(t, degreesOfFreedom) / p).toBeCloseTo(1, 2);
+  expect(twoSidedP(-t, degreesOfFreedom)).toBe(twoSidedP(t, degreesOfFreedom));
+});
+
+test("no difference is no surprise, and an endless one the greatest", () => {
+  expect(twoSidedP(0, 7)).toBe(1);
+  expect(twoSidedP(Number.POSITIVE_INFINITY, 7)).toBeLessThan(1e-14);
+});
+
+// The test for pairs, against plain enumeration, and what it is for: noise that both sides share.
+
+/** Every way to give the sizes their signs, one by one. */
+function enumerated(ratios: readonly number[]): number {
+  const logs = ratios.map(Math.log).filter((log) => log !== 0);
+  const sizes = logs.map(Math.abs);
+  const rank = (size: number) => {
+    const below = sizes.filter((other) => other < size).length;
+    return below + (sizes.filter((other) => other === size).length + 1) / 2;
+  };
+  const sumOf = (isAbove: (i: number) => boolean) =>
+    sizes.reduce((sum, size, i) => sum + (isAbove(i) ? rank(size) : 0), 0);
+  const half = sumOf(() => true) / 2;
+  const own = Math.abs(sumOf((i) => logs[i]! > 0) - half);
+  let found = 0;
+  for (let signs = 0; signs < 2 ** logs.length; signs++) {
+    if (Math.abs(sumOf((i) => ((signs >> i) & 1) === 1) - half) >= own) found++;
+  }
+  return found / 2 ** logs.length;
+}
+
+test("small samples, with ties and without, are what enumeration gives", () => {
+  const random = new Random(5);
+  for (let round = 0; round < 60; round++) {
+    const steps = round % 2 === 0 ? 3 : 1000;
+    const ratios = Array.from({ length: 1 + (round % 9) }, () => {
+      const size = 1 + Math.floor(steps * random.nextDouble()) / steps;
+      return random.nextDouble() < 0.4 ? 1 / size : size;
+    });
+    expect(signedRank(ratios), String(ratios)).toBeCloseTo(enumerated(ratios), 12);
+  }
+});
+
+test("the lowest p is that of pairs which all point one way", () => {
+  for (const pairs of [1, 4, 8, 20]) {
+    const ratios = Array.from({ length: pairs }, (_, i) => 1.1 + i / 100);
+    expect(signedRank(ratios)).toBeCloseTo(lowestPairedP(pairs), 12);
+  }
+  expect(signedRank([1, 1, 1])).toBe(1);
+});
+
+test("the interval leaves out 1 exactly when the test finds a difference", () => {
+  const random = new Random(9);
+  let found = 0;
+  for (let round = 0; round < 200; round++) {
+    const factor = 1 + 0.1 * random.nextDouble();
+    const ratios = Array.from({ length: 10 }, () => {
+      return factor * Math.exp(0.05 * normal(() => random.nextDouble()));
+    });
+    const { ratio, interval } = pairedShift(ratios, 0.01);
+    const isFound = signedRank(ratios) <= 0.01;
+    expect(interval![0] > 1 || interval![1] < 1).toBe(isFound);
+    expect(ratio).toBeGreaterThan(interval![0]);
+    expect(ratio).toBeLessThan(interval![1]);
+    if (isFound) found++;
+  }
+  expect(found).toBeGreaterThan(30);
+  expect(found).toBeLessThan(170);
+});
+
+test("a slowdown of a tenth shows through noise of a half that both sides share", () => {
+  const random = new Random(11);
+  const shared = Array.from({ length: 12 }, () => {
+    return Math.exp(0.5 * normal(() => random.nextDouble()));
+  });
+  const sides = [1, 1.1].map((slowdown, side) => {
+    const set = makeRunSet({ seed: side + 1, runs: 12, noise: 0.02, slowdown });
+    const metrics = set.metrics.map((metric) => {
+      const scale = (value: number, run: number) =>
+        metric.unit === "ns" ? value * shared[run]! : value / shared[run]!;
+      return { ...metric, values: metric.values.map(scale) };
+    });
+    return { ...set, metrics };
+  });
+  const verdictOf = (isPaired: boolean) => {
+    const rules = { ...DEFAULT_RULES, ...(isPaired && { isPaired }) };
+    return judgeSets(sides[0]!, sides[1]!, { rules, wanted: undefined, allowDifferent: false });
+  };
+  expect(verdictOf(true).verdict).toBe("regressed");
+  const lame = {
+    ...sides[0]!,
+    metrics: sides[0]!.metrics.map((metric) => ({ ...metric, values: metric.values.slice(1) })),
+  };
+  const rules = { ...DEFAULT_RULES, isPaired: true } as const;
+  const found = judgeSets(lame, sides[1]!, { rules, wanted: undefined, allowDifferent: false });
+  expect(found.metrics[0]!.reason).toBe("of some pairs only one run counts");
+  expect(verdictOf(false).verdict).not.toBe("regressed");
+});

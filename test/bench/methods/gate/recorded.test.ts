@@ -1,0 +1,29 @@
+// Runs that were recorded once, as `gate ab --together` measures them: twelve pairs of the same
+// version, and twelve whose head was a fifth slower (scripts/slowed-engine.ts). Between the runs of
+// a side the rate varied by a factor of two.
+
+import fs from "node:fs";
+import { expect, test } from "vitest";
+import { DEFAULT_RULES, judgeSets } from "../../../../bench/methods/gate/judge.ts";
+import { parseBaseline, parseWanted } from "../../../../bench/methods/gate/run-set.ts";
+
+function judged(name: string) {
+  const [base, head] = ["base", "head"].map((side) => {
+    const file = new URL(`./recorded/${name}-${side}.json`, import.meta.url);
+    return parseBaseline(JSON.parse(fs.readFileSync(file, "utf8")), file.pathname);
+  });
+  const rules = { ...DEFAULT_RULES, isPaired: true } as const;
+  const wanted = [parseWanted("opsPerSec")!];
+  return judgeSets(base!, head!, { rules, wanted, allowDifferent: false });
+}
+
+test("the same version twice is unchanged", () => {
+  expect(judged("same").verdict).toBe("unchanged");
+});
+
+test("a fifth slower has regressed, by about that much", () => {
+  const { verdict, metrics } = judged("slower");
+  expect(verdict).toBe("regressed");
+  expect(1 / metrics[0]!.ratio!).toBeGreaterThan(1.1);
+  expect(1 / metrics[0]!.ratio!).toBeLessThan(1.3);
+});

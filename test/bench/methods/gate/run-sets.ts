@@ -1,0 +1,35 @@
+// Sets of runs made up from a seed: two metrics, with noise as wanted.
+
+import type { MetricRuns, RunSet } from "../../../../bench/methods/gate/run-set.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { normal } from "./noise.ts";
+
+export interface SetOptions {
+  readonly seed: number;
+  readonly runs: number;
+  /** Standard deviation between runs, as a fraction. */
+  readonly noise?: number;
+  /** So many times as slow. */
+  readonly slowdown?: number;
+  readonly over?: Partial<RunSet>;
+  readonly conditions?: readonly string[];
+}
+
+export function makeRunSet(options: SetOptions): RunSet {
+  const { seed, runs, noise = 0.03, slowdown = 1, conditions = ["closed loop"] } = options;
+  const random = new Random(seed);
+  const of = "lsm readrandom";
+  const rates = Array.from(
+    { length: runs },
+    () => 1e5 / slowdown / Math.exp(noise * normal(() => random.nextDouble())),
+  );
+  const about = { of, conditions };
+  const metrics: MetricRuns[] = [
+    { ...about, name: `${of} opsPerSec`, figure: "opsPerSec", unit: "ops/s", values: rates },
+    { ...about, name: `${of} p99`, figure: "p99", unit: "ns", values: rates.map((r) => 3e9 / r) },
+  ];
+  return {
+    ...{ title: "made up", startedAt: "2026-01-31T12:00:00.000Z" },
+    ...{ machine: { CPU: "one" }, configuration: {}, leftOut: [], metrics, ...options.over },
+  };
+}

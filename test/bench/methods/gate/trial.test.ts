@@ -1,0 +1,154 @@
+// How often a trial errs, over simulated pairs of versions. By night over as many as docs/gate.md
+// has: `RINGBENCH_NIGHTLY=1 npx vitest run test/bench/methods/gate/trial.test.ts` prints its table.
+
+import { describe, expect, test } from "vitest";
+import { DEFAULT_RULES, type GateVerdict } from "../../../../bench/methods/gate/judge.ts";
+import { inTurn, type Look, runTrial } from "../../../../bench/methods/gate/trial.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { type Noise, noisyRuns } from "./noise.ts";
+
+const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
+
+const rules = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
+
+function trial(measure: Parameters<typeof inTurn>[0], onLook?: (look: Look) => void) {
+  return runTrial({ ...rules, measure: inTurn(measure), ...(onLook && { onLook }) });
+}
+
+async function count(trials: number, noise: Noise, slowdown: number) {
+  const random = new Random(1).split(`${noise.variation} ${noise.outliers} ${slowdown}`);
+  const verdicts: Record<GateVerdict, number> = {
+    regressed: 0,
+    improved: 0,
+    unchanged: 0,
+    new: 0,
+    insufficient: 0,
+  };
+  let runs = 0;
+  for (let i = 0; i < trials; i++) {
+    const measure = noisyRuns(noise, slowdown, random.split(i));
+    const judgement = await trial((side) => {
+      runs++;
+      return measure(side);
+    });
+    verdicts[judgement!.verdict]++;
+  }
+  return { ...verdicts, runsASide: runs / trials / 2 };
+}
+
+describe("over simulated pairs", () => {
+  const noises = [0.03, 0.05, 0.1, 0.15].map((variation) => ({ variation, outliers: 0.03 }));
+  const [same, slower] = isNightly ? [5000, 2000] : [100, 50];
+
+  test.each(noises)("versions without a difference, variation $variation", async (noise) => {
+    const found = await count(same, noise, 1);
+    if (isNightly) console.log("same", noise.variation, JSON.stringify(found));
+    // By day a single alarm would be one of a hundred: as many as are allowed.
+    expect(found.regressed).toBeLessThanOrEqual(0.01 * same);
+    expect(found.unchanged).toBeGreaterThan(0.95 * same);
+  });
+
+  test.each(isNightly ? [1.05, 1.1, 1.2, 1.5] : [1.1])("slower %f times", async (slowdown) => {
+    for (const noise of isNightly ? noises : [noises[1]!]) {
+      const found = await count(slower, noise, slowdown);
+      if (isNightly) console.log(slowdown, noise.variation, JSON.stringify(found));
+      if (slowdown < 1.1 || noise.variation > 0.05) continue;
+      expect(found.regressed).toBeGreaterThanOrEqual(0.95 * slower);
+    }
+  });
+});
+
+describe("a round", () => {
+  const quiet: Noise = { variation: 0.02, outliers: 0 };
+
+  test("ends at the first look when all is clear, and a difference must come twice", async () => {
+    const looks: Look[] = [];
+    const found = await trial(noisyRuns(quiet, 2, new Random(1)), (look) => looks.push(look));
+    expect(found!.verdict).toBe("regressed");
+    expect(looks.map(({ round, runs }) => [round, runs])).toEqual([
+      [1, 8],
+      [2, 8],
+    ]);
+  });
+
+  test("of pairs goes on until they can tell, with the usual three metrics", async () => {
+    for (let seed = 0; seed < 20; seed++) {
+      const looks: number[] = [];
+      const found = await runTrial({
+        ...{ ...rules, rules: { ...DEFAULT_RULES, isPaired: true } },
+        measure: inTurn(noisyRuns(quiet, 1, new Random(seed))),
+        onLook: ({ runs }) => looks.push(runs),
+      });
+      expect({ seed, verdict: found!.verdict }).toEqual({ seed, verdict: "unchanged" });
+      expect(looks.slice(0, 2)).toEqual([8, 12]);
+    }
+  });
+
+  test("all looks of both rounds together have the error that is allowed", async () => {
+    const looks: Look[] = [];
+    await trial(noisyRuns({ variation: 0.15, outliers: 0 }, 1, new Random(3)), (look) => {
+      looks.push(look);
+    });
+    const alphas = looks.map(({ judgement }) => judgement.rules.alpha);
+    expect(looks.map(({ runs }) => runs)).toEqual([8, 12, 16, 20]);
+    expect(alphas.reduce((sum, alpha) => sum + alpha) ** 2).toBeCloseTo(DEFAULT_RULES.alpha, 12);
+  });
+
+  test("what turns round between the rounds is chance too", async () => {
+    const [slow, quick] = [2, 0.5].map((slowdown) => noisyRuns(quiet, slowdown, new Random(1)));
+    let runs = 0;
+    const found = await trial((side) => (runs++ < 16 ? slow! : quick!)(side));
+    expect(found!.verdict).toBe("unchanged");
+  });
+
+  test("what only the first round saw is taken for chance, and said", async () => {
+    const [slow, even] = [2, 1].map((slowdown) => noisyRuns(quiet, slowdown, new Random(1)));
+    let runs = 0;
+    const found = await trial((side) => (runs++ < 16 ? slow! : even!)(side));
+    expect(found!.verdict).toBe("unchanged");
+    expect(found!.metrics[0]!.reason).toContain(
+      "regressed in the first round and not in the second",
+    );
+  });
+
+  test("one metric that is better does not hide another that is worse", async () => {
+    const verdicts = new Map<string, number>();
+    for (let seed = 0; seed < 20; seed++) {
+      const runs = noisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(seed));
+      const found = await trial(async (side) => {
+        const run = (await runs(side))!;
+        const factor = { opsPerSec: 2, p99: 1, p50: 1.25 } as Readonly<Record<string, number>>;
+        const metrics = run.metrics.map((metric) => ({
+          ...metric,
+          values: metric.values.map((v) => (side === "head" ? factor[metric.figure]! : 1) * v),
+        }));
+        return { ...run, metrics };
+      });
+      verdicts.set(found!.verdict, (verdicts.get(found!.verdict) ?? 0) + 1);
+    }
+    expect(verdicts.get("regressed")).toBeGreaterThan(15);
+    expect(verdicts.get("improved") ?? 0).toBe(0);
+  });
+
+  test("runs in the order base, head, head, base; interrupted, it has no verdict", async () => {
+    const sides: string[] = [];
+    const measure = noisyRuns(quiet, 1, new Random(1));
+    const found = await trial(async (side) => {
+      sides.push(side);
+      return sides.length > 8 ? undefined : measure(side);
+    });
+    expect(found).toBeUndefined();
+    expect(sides.slice(0, 8).join(" ")).toBe("base head head base base head head base");
+  });
+
+  test("what cannot be compared is told after the first pair", async () => {
+    const measure = noisyRuns(quiet, 1, new Random(1));
+    let runs = 0;
+    const found = trial(async (side) => {
+      runs++;
+      return { ...(await measure(side))!, machine: { CPU: side } };
+    });
+    await expect(found).rejects.toThrow("CPU: base in base, head in head");
+    expect(runs).toBe(2);
+  });
+});

@@ -1,0 +1,78 @@
+import { describe, expect, test } from "vitest";
+import {
+  alongTheEdge,
+  inOrder,
+  levelsThatSurvive,
+  listDurableLevels,
+  planLosses,
+} from "../../../../bench/methods/quorum/pairs.ts";
+import type { Level } from "../../../../cluster/replication/consistency.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { clusterOf } from "../../run/runs.ts";
+
+const THREE = { eu: 3, us: 3, ap: 3 };
+const ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
+
+describe("levels that are tried", () => {
+  test("go on after the loss, and others stand in for those of one data centre", () => {
+    expect(levelsThatSurvive(THREE, {})).toEqual(ORDER);
+    expect(levelsThatSurvive(THREE, { surviveCentres: 1 })).toEqual(ORDER.slice(0, 3));
+    expect(levelsThatSurvive(THREE, { surviveNodes: 2 })).toEqual([
+      ...["LOCAL_ONE", "TWO", "THREE", "QUORUM"],
+    ]);
+    expect(levelsThatSurvive({ a: 1, b: 1 }, { surviveNodes: 1 })).toEqual(["ONE"]);
+  });
+
+  test("are in the order of what they wait for", () => {
+    expect(inOrder(["ALL", "QUORUM", "ANY", "LOCAL_ONE"])).toEqual([
+      ...["ANY", "LOCAL_ONE", "QUORUM", "ALL"],
+    ]);
+  });
+
+  test("the fastest pair that is fresh enough is never left out", async () => {
+    for (let seed = 1; seed <= 200; seed++) {
+      const random = new Random(seed);
+      // Whatever waits for more misses no more, and takes longer.
+      const rises = ORDER.map(() => [1 + random.nextBelow(9), 1 + random.nextBelow(9)] as const);
+      const sum = (level: Level, side: 0 | 1) => {
+        return rises
+          .slice(0, ORDER.indexOf(level) + 1)
+          .reduce((total, each) => total + each[side], 0);
+      };
+      const least = random.nextBelow(80);
+      const isFresh = (read: Level, write: Level) => sum(read, 0) * sum(write, 1) >= least;
+      const costs = (pairs: readonly (readonly [Level, Level])[]) => {
+        return pairs.filter((pair) => isFresh(...pair)).map(([r, w]) => sum(r, 0) + sum(w, 1));
+      };
+      const tried: [Level, Level][] = [];
+      await alongTheEdge(ORDER, ORDER, ({ read, write }) => {
+        tried.push([read.level!, write.level!]);
+        return isFresh(read.level!, write.level!);
+      });
+      const all = ORDER.flatMap((read) => ORDER.map((write) => [read, write] as const));
+      expect([seed, Math.min(...costs(tried))]).toEqual([seed, Math.min(...costs(all))]);
+      expect(tried.length).toBeLessThan(2 * ORDER.length);
+    }
+  });
+});
+
+test("each loss is a run that cuts off what it names, each from all others", () => {
+  const cluster = clusterOf(1, 1, { nodes: THREE, replicas: THREE });
+  const cut = (name: string) => ({ kind: "partition", atMs: 0, forMs: 70, of: [name] });
+  expect(planLosses(cluster, { surviveCentres: 1 }, 70)).toEqual([[cut("ap")]]);
+  expect(planLosses(cluster, { surviveNodes: 2 }, 70)).toEqual([[cut("n8"), cut("n9")]]);
+  expect(planLosses(cluster, { surviveNodes: 2, surviveCentres: 1 }, 70)).toEqual([
+    [cut("ap")],
+    [cut("n8"), cut("n9")],
+  ]);
+  expect(planLosses(cluster, { staleness: 0 }, 70)).toEqual([]);
+});
+
+test("the levels that keep acknowledged writes begin with the cheapest", () => {
+  expect(listDurableLevels(THREE, { surviveCentres: 1 })).toEqual(["QUORUM"]);
+  expect(listDurableLevels({ a: 1, b: 1, c: 1 }, { surviveCentres: 1 })).toEqual(["TWO"]);
+  expect(listDurableLevels({ a: 5 }, { surviveNodes: 1 })).toEqual(["TWO", "LOCAL_QUORUM"]);
+  // No level both keeps writes and accepts them without one of two data centres.
+  expect(listDurableLevels({ a: 3, b: 3 }, { surviveCentres: 1 })).toEqual(["QUORUM", "ALL"]);
+  expect(listDurableLevels(THREE, { surviveCentres: 1 }, ["ANY", "ONE"])).toEqual([]);
+});

@@ -1,0 +1,58 @@
+import fs from "node:fs";
+import path from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { SILENT } from "../../../../bench/measure/progress.ts";
+import { Slicer } from "../../../../bench/run/worker/slicer.ts";
+import { memoryModule } from "../../../../engines/memory/memory.ts";
+import { systemClock } from "../../../../engines/storage/machine.ts";
+import { inTempDir } from "../../../engines/support/stores.ts";
+
+const SYNC_NS = 5e7;
+
+test("the syncs between slices are a part of what the store did after its writes", async () => {
+  await inTempDir(async (dir) => {
+    const slicer = new Slicer(dir, AbortSignal.abort());
+    const slice = slicer.run(new Promise(() => {}), false);
+    slicer.hearing(SILENT).begin("run", true);
+    fs.writeFileSync(path.join(dir, "log"), new Uint8Array(8192));
+    const sync = vi.spyOn(fs, "fdatasyncSync").mockImplementationOnce(() => {
+      const endNs = systemClock.now() + SYNC_NS;
+      while (systemClock.now() < endNs);
+    });
+    expect(await slice).toBeUndefined();
+    expect(sync).toHaveBeenCalledOnce();
+    sync.mockRestore();
+    const { supports } = memoryModule;
+    const settling = await slicer.settle({
+      ...{ supports, durability: "os", stats: () => ({}), flush: () => {} },
+    });
+    expect(settling!.syncNs).toBeGreaterThanOrEqual(SYNC_NS);
+  });
+});
+
+test("a slice that is due in a compaction does not stop the clock of the next run", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setImmediate"] });
+  onTestFinished(() => void vi.useRealTimers());
+  await inTempDir(async (dir) => {
+    const slicer = new Slicer(dir, AbortSignal.abort());
+    const compaction = Promise.withResolvers<void>();
+    const first = slicer.run(compaction.promise, false);
+    const unfollow = slicer.time.follow(() => Number.POSITIVE_INFINITY);
+    slicer.hearing(SILENT).begin("compact", true);
+    await vi.advanceTimersByTimeAsync(100);
+    unfollow();
+    const { supports } = memoryModule;
+    await slicer.settle({ supports, durability: "os", stats: () => ({}), flush: () => {} }, true);
+    compaction.resolve();
+    await first;
+
+    // The runner suspends the process at any point after the row, and later asks for the next one.
+    vi.advanceTimersByTime(20);
+    await Promise.resolve();
+    void slicer.run(new Promise(() => {}), true);
+    await vi.runAllTimersAsync();
+    const beforeNs = slicer.time.now();
+    for (const startNs = systemClock.now(); systemClock.now() === startNs; );
+    expect(slicer.time.now()).toBeGreaterThan(beforeNs);
+  });
+});

@@ -1,0 +1,51 @@
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { expect, test } from "vitest";
+import { canLimitMemory, MemoryGroup } from "../../../bench/system/memory-group.ts";
+
+const MIB = 2 ** 20;
+
+/** Holds so many megabytes, and says so. */
+const HOLD = "console.log(Buffer.alloc(Number(process.argv[1]) * 2 ** 20, 1).length)";
+
+async function hold(megabytes: number, enter: (words: string[]) => string[]) {
+  const [program, ...words] = enter([process.execPath, "-e", HOLD, String(megabytes)]);
+  const [code, signal] = await once(spawn(program!, words, { stdio: "ignore" }), "exit");
+  return code ?? signal;
+}
+
+test.runIf(canLimitMemory())(
+  "a process that needs more than its limit is ended (needs control groups)",
+  async () => {
+    const group = new MemoryGroup(150 * MIB);
+    const enter = (words: string[]) => group.enter(words);
+    expect(await hold(10, enter)).toBe(0);
+    expect(group.whyKilled()).toBeUndefined();
+    expect(await hold(300, enter)).toBe("SIGKILL");
+    expect(group.whyKilled("n1")).toContain("n1 needs more memory than its limit of 150 MiB");
+    expect(group.peakBytes()).toBeLessThanOrEqual(150 * MIB);
+    group.limit(600 * MIB);
+    expect(await hold(300, enter)).toBe(0);
+    expect(group.whyKilled()).toContain("600 MiB");
+    group.close();
+  },
+);
+
+test("groups of killed runs are removed, and those of runs that are alive stay", () => {
+  const parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-groups-"));
+  try {
+    const { pid: ended } = spawnSync(process.execPath, ["--version"]);
+    const alive = `ringbench-${process.pid}-0`;
+    const others = ["ringbench-runner", `other-${ended}-0`];
+    const killed = [`ringbench-${ended}-0`, `ringbench-${ended}-1-lsm`];
+    for (const name of [alive, ...others, ...killed]) fs.mkdirSync(path.join(parent, name));
+    const files = { limit: "memory.max", peak: "memory.peak", events: "memory.events" };
+    expect(canLimitMemory({ parent, ...files, noSwap: () => ({}) })).toBe(true);
+    expect(fs.readdirSync(parent).sort()).toEqual([alive, ...others].sort());
+  } finally {
+    fs.rmSync(parent, { recursive: true });
+  }
+});

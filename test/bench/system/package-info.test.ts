@@ -1,0 +1,30 @@
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { expect, test } from "vitest";
+import { gitState, sha256Of } from "../../../bench/system/package-info.ts";
+
+test.each([
+  ["differs from its commit by a changed file", "source.ts", true],
+  ["does not differ from it by a file that is kept beside", "mine.yaml", false],
+])("a checkout %s", (_, written, gitDirty) => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-git-"));
+  const git = (...words: string[]) => {
+    const author = ["-c", "user.name=test", "-c", "user.email=test@localhost"];
+    execFileSync("git", [...author, ...words], { cwd: dir, stdio: "pipe" });
+  };
+  try {
+    git("init", "--quiet");
+    fs.writeFileSync(path.join(dir, "source.ts"), "1");
+    git("add", "source.ts");
+    git("commit", "--quiet", "--message", "one");
+    fs.writeFileSync(path.join(dir, written), "choose: {}");
+    const { gitCommit, gitCommittedAt, ...state } = gitState(dir);
+    expect(`${gitCommit} ${gitCommittedAt}`).toMatch(/^[\da-f]{40} 20\d\d-.*Z$/);
+    const gitChanges = { "source.ts": sha256Of("choose: {}") };
+    expect(state).toEqual({ gitDirty, ...(gitDirty && { gitChanges }) });
+  } finally {
+    fs.rmSync(dir, { recursive: true });
+  }
+});

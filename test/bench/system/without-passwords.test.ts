@@ -1,0 +1,56 @@
+import { expect, test } from "vitest";
+import {
+  commandWithoutPasswords,
+  jsonWithoutPasswords,
+  outputWithoutPasswords,
+  withoutPasswords,
+} from "../../../bench/system/without-passwords.ts";
+
+test.each(["hunter2", "o'neil", 'a"b', "a b", "a/b", "a@b"])(
+  "no trace of %s is left",
+  (password) => {
+    const address = `redis://me:${password}@10.0.0.1:6379/0`;
+    expect(withoutPasswords(address)).toBe("redis://10.0.0.1:6379/0");
+    expect(withoutPasswords(`--store=${address}`)).toBe("--store=redis://10.0.0.1:6379/0");
+    const json = jsonWithoutPasswords({ store: [{ address }], others: ["mail@home", 5] });
+    expect(JSON.parse(json)).toEqual({
+      store: [{ address: "redis://10.0.0.1:6379/0" }],
+      others: ["mail@home", 5],
+    });
+  },
+);
+
+test("a password may be a parameter of an address", () => {
+  expect(withoutPasswords("postgres://me@host/x?password=hunter2&sslmode=require")).toBe(
+    "postgres://host/x?password=***&sslmode=require",
+  );
+  expect(withoutPasswords("mine://host?size=1&api-token=hunter2")).toBe(
+    "mine://host?size=1&api-token=***",
+  );
+});
+
+test("text without an address stays", () => {
+  expect(withoutPasswords("NAME@HOST:7101 and redis://host")).toBe(
+    "NAME@HOST:7101 and redis://host",
+  );
+});
+
+test.each([
+  ["docker kill redis-2", "docker kill redis-2"],
+  ["redis-cli -a hunter2 -p 6379 shutdown", "redis-cli -a *** -p 6379 shutdown"],
+  ["docker exec -a r /bin/redis-cli -a hunter2", "docker exec -a r /bin/redis-cli -a ***"],
+  ["mysql --password=hunter2 -e x", "mysql --password=*** -e x"],
+  ["env PGPASSWORD=hunter2 REDISCLI_AUTH=hunter2 x", "env PGPASSWORD=*** REDISCLI_AUTH=*** x"],
+  ["redis-cli config set requirepass hunter2", "redis-cli config set requirepass ***"],
+  ["psql postgres://me:hunter2@db/x", "psql postgres://db/x"],
+  ["etcdctl --user=root:hunter2 get compass x", "etcdctl --user=*** get compass x"],
+])("the command %s is stored as %s", (given, stored) => {
+  const words = given.split(" ");
+  expect(commandWithoutPasswords(words).join(" ")).toBe(stored);
+  const json = jsonWithoutPasswords({ faults: [{ run: words, undo: words, of: ["token", "x"] }] });
+  const kept = stored.split(" ");
+  expect(JSON.parse(json)).toEqual({ faults: [{ run: kept, undo: kept, of: ["token", "x"] }] });
+  const printed = outputWithoutPasswords("hunter2 is wrong for redis://a:b@c", words);
+  const isTold = given === stored;
+  expect(printed).toBe(`${isTold ? "hunter2" : "***"} is wrong for redis://c`);
+});

@@ -1,0 +1,67 @@
+// Goal: the report calls no store safer than the levels make it.
+
+import { expect, test } from "vitest";
+import { lossOf, overlapOf } from "../../../reports/analysis/acknowledgements.ts";
+import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
+import { makeRow } from "../fixture.ts";
+import { CLUSTER, redisCluster } from "../mixed-fixture.ts";
+
+const { level: _, ...UNSET } = CLUSTER;
+
+function rowOf(cluster?: ClusterSettings, over: Partial<Row> = {}): Row {
+  return makeRow({ intervals: 2, over: { ...(cluster && { cluster }), ...over } });
+}
+
+test("what must fail is told by the durability", () => {
+  const of = (durability: Row["durability"]) => lossOf(rowOf(undefined, { durability }));
+  expect(["memory", "os", "group", "sync"].map((each) => of(each as Row["durability"]))).toEqual([
+    "its process fails",
+    "its machine fails",
+    "its disk fails",
+    "its disk fails",
+  ]);
+  expect(lossOf(rowOf(CLUSTER, { durability: "memory" }))).toBe("2 processes fail at once");
+});
+
+test.each<[string, ClusterSettings, string | undefined]>([
+  ["W 1", { ...UNSET, r: 3, w: 1 }, "one machine fails"],
+  ["W 3", { ...UNSET, r: 1, w: 3 }, "3 machines fail at once"],
+  ["ONE", { ...CLUSTER, level: "ONE" }, "one machine fails"],
+  ["ANY", { ...CLUSTER, level: "ANY" }, "one machine fails"],
+  ["a linearizable keyspace", { ...UNSET, conflicts: "linearizable" }, "2 machines fail at once"],
+  [
+    "LOCAL_QUORUM of two data centres",
+    { ...CLUSTER, n: 8, level: "LOCAL_QUORUM", replicas: { eu: 5, us: 3 } },
+    "2 machines fail at once",
+  ],
+  [
+    "the same where nobody told the replicas",
+    { ...CLUSTER, n: 6, level: "LOCAL_QUORUM", centres: { eu: 3, us: 3 } },
+    undefined,
+  ],
+  ["a lone Redis", redisCluster("async", 1), "its machine fails"],
+  ["async", redisCluster("async"), "its primary's machine fails, or a replica takes over"],
+  [
+    "WAIT, which is no guarantee in a failover",
+    redisCluster("WAIT 1"),
+    "2 machines fail at once, or a replica without them takes over",
+  ],
+  [
+    "PostgreSQL",
+    redisCluster("on"),
+    "its primary's machine fails, and no synchronous replica has them",
+  ],
+  ["etcd", redisCluster("quorum", 5), "3 machines fail at once"],
+  ["a level of somebody's own store", redisCluster("eventually"), undefined],
+])("%s", (_, cluster, expected) => {
+  expect(lossOf(rowOf(cluster))).toBe(expected);
+});
+
+test("R + W > N is known of levels too", () => {
+  expect(overlapOf(rowOf(CLUSTER))).toBe("yes");
+  expect(overlapOf(rowOf({ ...CLUSTER, level: "ONE" }))).toBe("no");
+  expect(overlapOf(rowOf({ ...UNSET, r: 1, w: 2 }))).toBe("no");
+  expect(overlapOf(rowOf({ ...UNSET, r: 2, w: 2 }))).toBe("yes");
+  expect(overlapOf(rowOf(redisCluster("async")))).toBeUndefined();
+  expect(overlapOf(rowOf())).toBeUndefined();
+});

@@ -1,0 +1,94 @@
+import { describe, expect, test } from "vitest";
+import { comparisonSets, labelResults, subjectsOf } from "../../../reports/analysis/groups.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import { makeResult } from "../fixture.ts";
+import { makeQuorumRow } from "../quorum-fixture.ts";
+
+function names(results: readonly Result[]): string[] {
+  return subjectsOf(results, ["a", "b"]).map(({ name }) => name);
+}
+
+function factored(factors: Row["factors"], over: Partial<Row> = {}): Row {
+  return makeQuorumRow({ r: 1, w: 1, over: { ...over, ...(factors && { factors }) } });
+}
+
+describe("the subjects of a report", () => {
+  test("one setting: the engine alone; several: what they differ in", () => {
+    const rows = [makeQuorumRow({ r: 1, w: 1 }), makeQuorumRow({ r: 1, w: 1, run: 2 })];
+    expect(names([makeResult(rows)])).toEqual(["memory"]);
+    const more = [...rows, makeQuorumRow({ r: 1, w: 2 })];
+    expect(names([makeResult(more)])).toEqual(["memory w1", "memory w2"]);
+    const cluster = { ...rows[0]!.cluster!, conflicts: "lww", sloppy: true };
+    const lww = makeQuorumRow({ r: 1, w: 1, over: { cluster } });
+    expect(names([makeResult([rows[0]!, lww])])).toEqual(["memory dvv", "memory lww sloppy"]);
+  });
+
+  test("a setting has one name in all results, and stands beside itself", () => {
+    const one = makeResult([makeQuorumRow({ r: 1, w: 1 })]);
+    const two = makeResult([makeQuorumRow({ r: 2, w: 1 }), makeQuorumRow({ r: 1, w: 1 })]);
+    expect(names([one, two])).toEqual(["memory r1 · a", "memory r1 · b", "memory r2 · b"]);
+  });
+
+  test("a factor that nothing else tells parts what would pass for repeats", () => {
+    const told = [factored({ clients: 8 }, { concurrency: 8 }), factored({ clients: 9 })];
+    expect(names([makeResult([told[0]!, { ...told[1]!, concurrency: 9 }])])).toEqual(["memory"]);
+    const skew = [factored({ theta: 0.5 }), factored({ theta: 0.99 })];
+    expect(names([makeResult(skew)])).toEqual(["memory theta 0.5", "memory theta 0.99"]);
+  });
+
+  test("runs under other conditions are not compared, and titles name the conditions", () => {
+    const conditions: readonly Partial<Row>[] = [
+      { conditions: { pause: 5 } },
+      { conditions: { pause: 9 } },
+      { waitForCompactions: true },
+    ];
+    const results = conditions.map((over) => makeResult([makeQuorumRow({ r: 1, w: 1, over })]));
+    const sets = comparisonSets(results, subjectsOf(results, ["a", "b", "c"]));
+    const titles = sets.map(({ title }) => title.split(" · ")[1]);
+    expect(titles).toEqual(["pause 5", "pause 9", "writes wait for compactions"]);
+  });
+
+  test("a run that failed is in no comparison, and none is across targets or faults", () => {
+    const faults = [{ kind: "kill", atMs: 1000, of: ["n2"] }];
+    const rows = [
+      factored({}),
+      factored({}, { failure: "no node answered" }),
+      factored({}, { target: "processes" }),
+      factored({}, { faults }),
+    ];
+    const results = [makeResult(rows)];
+    const sets = comparisonSets(results, subjectsOf(results, [""]));
+    expect(sets.map((set) => set.groups.flatMap((group) => group.rows))).toEqual([
+      [rows[0]],
+      [rows[2]],
+      [rows[3]],
+    ]);
+    expect(sets[2]!.title).toBe("write-read · virtual time · kill n2 at 1.00\u202fs");
+  });
+});
+
+test("the work for a row does not grow with their number", () => {
+  /** How often fields of rows are read to group them, by row. */
+  const readsOf = (count: number, over: (i: number) => Partial<Row>): number => {
+    let reads = 0;
+    const rows = Array.from({ length: count }, (_, i) => {
+      const row = makeQuorumRow({ r: 1, w: 1, over: over(i) });
+      return new Proxy(row, {
+        get(target, name) {
+          reads++;
+          return Reflect.get(target, name);
+        },
+      });
+    });
+    const results = [makeResult(rows)];
+    comparisonSets(results, subjectsOf(results, labelResults(results)));
+    return reads / count;
+  };
+  const sweeps: readonly ((i: number) => Partial<Row>)[] = [
+    (i) => ({ concurrency: i + 1 }),
+    (i) => ({ factors: { theta: i } }),
+    (i) => ({ engine: `engine ${i}` }),
+    (i) => ({ run: i + 1 }),
+  ];
+  for (const over of sweeps) expect(readsOf(400, over)).toBeLessThan(1.1 * readsOf(100, over));
+});

@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import {
+  operationsHistogram,
+  rateOfOperation,
+  totalLatency,
+} from "../../../reports/analysis/latencies.ts";
+import { encodeBase64 } from "../../../reports/hdr/codec.ts";
+import { Histogram } from "../../../reports/hdr/histogram.ts";
+import type { OperationResult } from "../../../reports/model/result.ts";
+import { makeRow } from "../fixture.ts";
+
+function operation(name: string, count: number, returns: Record<string, number>): OperationResult {
+  const histogram = new Histogram();
+  histogram.recordCount(1000, count);
+  return { operation: name, count, returns, serviceHistogram: encodeBase64(histogram) };
+}
+
+test("what a scan took for each record is no operation beside it", () => {
+  const scans = operation("SCAN", 90, { OK: 90 });
+  const perRecord = operation("SCAN-LATENCY-PER-RECORD", 90, { OK: 90 });
+  const perOperation = [operation("INSERT", 10, { OK: 10 }), scans, perRecord];
+  const row = makeRow({ over: { perOperation, operations: 100, succeeded: 100 } });
+  expect(operationsHistogram([row], "service", undefined)!.totalCount).toBe(100);
+});
+
+test("the rate of an operation is of those that were answered", () => {
+  const row = makeRow({ over: { elapsedNs: 2e9 } });
+  const rate = (name: string, returns: Record<string, number>) =>
+    rateOfOperation(row, operation(name, 100, returns));
+  expect(rate("READ", { OK: 50, NOT_FOUND: 10, ERROR: 40 })).toBe(30);
+  expect(rate("READ", { ERROR: 100 })).toBeUndefined();
+  expect(rate("READ-FAILED", {})).toBeUndefined();
+});
+
+test("histograms are decoded once for all figures of an open loop", () => {
+  const open = { kind: "open", arrivals: "poisson", ratePerSec: 5, clients: 8 } as const;
+  const row = makeRow({ loop: { ...open, invalid: false } });
+  const { perOperation } = row;
+  let reads = 0;
+  Object.defineProperty(row, "perOperation", { get: () => ++reads && perOperation });
+  const first = totalLatency(row);
+  const readsOfOne = reads;
+  expect(first.service!.p50).toBeLessThan(first.response!.p50);
+  expect(totalLatency(row)).toEqual(first);
+  expect(reads).toBe(readsOfOne);
+});

@@ -1,0 +1,77 @@
+// Goal: every output marks the values that the test of rows rejects, and no others.
+
+import { expect, test } from "vitest";
+import { METRICS } from "../../../reports/analysis/metrics.ts";
+import { mediansCsv, rowsCsv } from "../../../reports/files/csv.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
+import { parseCsv } from "../files/parse-csv.ts";
+import { makeResult, makeRow } from "../fixture.ts";
+
+const row = (engine: string, over: Partial<Row> = {}, run = 1) => {
+  return makeRow({ engine, run, intervals: 2, over });
+};
+const BLIND = row("blind", { incomparable: "it found 0 keys" });
+const BEHIND = row("behind", { stats: { writeAmplification: 2, compactionDebtBytes: 1e12 } });
+
+function readOverall(csv: string): Record<string, string>[] {
+  return parseCsv(csv).filter(({ operation }) => operation === "OVERALL");
+}
+
+test("rows.csv gives each problem with the metrics that it affects", () => {
+  const lines = readOverall(rowsCsv([makeResult([row("good"), BLIND, BEHIND])], [""]));
+  expect(lines.map(({ problems }) => problems)).toEqual([
+    "",
+    "not comparable: it found 0 keys (affects all but errors)",
+    "compactions were behind (affects writeAmplification)",
+  ]);
+  expect(lines[2]!.writeAmplification).toBe("2");
+});
+
+test("medians.csv has the problem of any run, also of one that failed", () => {
+  const rows = [row("a"), row("a", { failure: "killed" }, 2), row("a", {}, 3)];
+  const [line] = readOverall(mediansCsv([makeResult(rows)], [""]));
+  expect(line!.problems).toBe("run 2 failed: killed");
+});
+
+test("rows.csv has a column with the value of each metric", () => {
+  const stats = {
+    ...row("a").stats,
+    filterNegatives: 7,
+    bytesWritten: { table: 3, compaction: 8 },
+  };
+  const full = row("a", { stats, reopenMs: 17, settled: { ms: 1, opsPerSec: 33 } });
+  const cells = Object.values(readOverall(rowsCsv([makeResult([full])], [""]))[0]!);
+  const missing = METRICS.filter(({ read }) => {
+    return read(full) !== undefined && !cells.includes(String(read(full)));
+  });
+  expect(missing.map(({ name }) => name)).toEqual([]);
+});
+
+test("each chart of a report marks a store that did other work", () => {
+  const charts = reportCharts([makeResult([row("good"), BLIND])]);
+  const names = charts.flatMap((chart) => {
+    if (chart.kind === "heat") return chart.choices.flatMap(({ options }) => options);
+    if (chart.kind === "bars") return chart.bars.map((bar) => `${bar.label} ${bar.problem?.kind}`);
+    return chart.kind === "compare" ? [] : chart.series.map(({ label }) => label);
+  });
+  const ofBlind = names.filter((name) => name.startsWith("blind"));
+  expect(ofBlind.length).toBeGreaterThan(5);
+  expect(names.filter((name) => name.includes("not comparable"))).toEqual(ofBlind);
+});
+
+test("the tables of a report mark only the metrics that a problem affects", () => {
+  const page = reportHtml([makeResult([BLIND, BEHIND])]);
+  const findNotes = (id: string) => {
+    const [table] = page.slice(page.indexOf(`id="${id}"`)).split("</table>");
+    return [...table!.matchAll(/Unusable: ([^<]*)/g)].map(([, text]) => text);
+  };
+  const blind = "not comparable: it found 0 keys";
+  expect(findNotes("overview")).toEqual([blind]);
+  expect(findNotes("set-1")).toEqual([blind]);
+  expect(findNotes("engines-costs")).toEqual([blind]);
+  expect(findNotes("engines-figures")).toEqual([
+    blind,
+    "compactions were behind (affects writeAmplification)",
+  ]);
+});

@@ -1,0 +1,153 @@
+import { describe, expect, test } from "vitest";
+import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { predictionError, quorumLines, stalenessChart } from "../../../reports/analysis/quorums.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { reportHtml } from "../../../reports/page/report-page.ts";
+import { makeResult, makeRow } from "../fixture.ts";
+import { makeMixedRows } from "../mixed-fixture.ts";
+import { makeQuorumResult, makeQuorumRow } from "../quorum-fixture.ts";
+
+const FAILURE = "CLUSTER_TIMEOUT: no node answered";
+
+function linesOf(rows: readonly Row[]) {
+  const results = [makeResult(rows)];
+  const subjects = subjectsOf(results, [""]);
+  return quorumLines(results, comparisonSets(results, subjects), subjects);
+}
+
+/** Texts of the cells of a table's line, without the ranges below the figures. */
+function cellsOf(section: string, name: string): string[] {
+  const line = section.slice(section.indexOf(`</span>${name}</span>`));
+  const cells = line.slice(0, line.indexOf("</tr>")).matchAll(/<td[^>]*>\s*([^<]*)/g);
+  return [...cells].map((match) => match[1]!.replaceAll("\u202f", " ").trim());
+}
+
+describe("what each quorum costs and gives", () => {
+  test("a line for each setting, its repeats in one", () => {
+    const lines = linesOf([
+      makeQuorumRow({ r: 1, w: 1, run: 1, staleReads: 4000, predicted: 0.05 }),
+      makeQuorumRow({ r: 1, w: 1, run: 2, staleReads: 5000, predicted: 0.05 }),
+      makeQuorumRow({ r: 1, w: 1, run: 3, staleReads: 9000, predicted: 0.05 }),
+      makeQuorumRow({ r: 2, w: 2, staleReads: 0, predicted: 0.03 }),
+    ]);
+    expect(lines.map(({ rows }) => rows.length)).toEqual([3, 1]);
+    const [first] = lines;
+    expect(first!.stale).toMatchObject({ median: 5, count: 3 });
+    expect(first!.stale!.min, "the interval of the lowest run").toBeCloseTo(3.88, 1);
+    expect(first!.stale!.max, "the interval of the highest run").toBeCloseTo(9.18, 1);
+    expect(first!.predicted).toBe(5);
+    // Off by 0 and by 3 points.
+    expect(predictionError(lines)).toBeCloseTo(Math.sqrt(4.5), 10);
+    const [bar] = stalenessChart(lines)!.bars;
+    expect(bar).toMatchObject({ label: "memory r1 w1", value: 5, predicted: 5, runs: 3 });
+  });
+
+  test("a bar tells its conditions where its setting was measured under several", () => {
+    const few = makeQuorumRow({ r: 1, w: 1, staleReads: 5, over: { records: 1000 } });
+    const rows = [few, makeQuorumRow({ r: 1, w: 1, staleReads: 5 }), makeQuorumRow({ r: 2, w: 1 })];
+    expect(stalenessChart(linesOf(rows))!.bars.map(({ label }) => label)).toEqual([
+      "memory r1, write-read · 1,000 records",
+      "memory r1, write-read · 100,000 records",
+      "memory r2",
+    ]);
+  });
+
+  test("without judged reads there is none, and without predictions no error", () => {
+    expect(linesOf([makeRow()])).toEqual([]);
+    const lines = linesOf([makeQuorumRow({ r: 1, w: 1, staleReads: 10 })]);
+    expect(predictionError(lines)).toBeUndefined();
+    expect(reportHtml([makeResult([makeRow()])]).includes('id="quorums"')).toBe(false);
+  });
+
+  test("failed runs are told of beside their setting, and count in no figure", () => {
+    const over = { failure: FAILURE, opsPerSec: 1 };
+    const failed = [makeQuorumRow({ r: 1, w: 1, over }), makeQuorumRow({ r: 3, w: 3, over })];
+    const lines = linesOf([...failed, makeQuorumRow({ r: 1, w: 1, run: 2, staleReads: 10 })]);
+    expect(lines.map(({ rows, failed: those }) => [rows.length, those.length])).toEqual([
+      [1, 1],
+      [0, 1],
+    ]);
+    expect(stalenessChart(lines)!.bars).toHaveLength(1);
+  });
+});
+
+describe("the panel in the page", () => {
+  const result = makeQuorumResult(3);
+  const over = { failure: FAILURE };
+  result.rows.push(makeQuorumRow({ r: 2, w: 2, run: 4, over }));
+  const page = reportHtml([result]);
+  const section = page.slice(page.indexOf('id="quorum-staleness"'), page.indexOf('id="set-1"'));
+
+  test("costs, what reads missed, and then the settings in which they differ", () => {
+    const cells = cellsOf(section, "r1 w1");
+    expect(cells.slice(-7)).toEqual(["9.36 %", "9.00 %", "0", "100 %", "1", "1", "no"]);
+    expect(cellsOf(section, "r2 w2").slice(-3)).toEqual(["2", "2", "yes"]);
+    expect(section).toContain("9.00 %–9.72 %");
+    const read = result.rows[0]!.perOperation[0]!.service!.p99;
+    expect(cells[2]).toBe(`${(read / 1e6).toFixed(1)} ms`);
+  });
+
+  test("what all settings share is said once, how far predictions were off as well", () => {
+    expect(section).toContain("The same for all: N 3 · write-read · engine memory · 5 nodes · ");
+    expect(section).toContain("5 nodes · conflicts by dvv · strict quorums · reads sent to all");
+    expect(section).toContain("virtual time · network latencies of wan · faults: none");
+    expect(section).toMatch(/Predictions are off by 0\.\d+ percentage points \(RMSE\)/);
+  });
+
+  test("a setting that only one store has is no column; levels have R+W>N too", () => {
+    const rows = makeMixedRows({}).map((row) => {
+      return row.cluster === undefined ? row : { ...row, staleness: result.rows[0]!.staleness! };
+    });
+    const text = reportHtml([makeResult(rows)]);
+    const panel = text.slice(text.indexOf('id="quorums"'));
+    const heads = /<thead>([\s\S]*?)<\/thead>/.exec(panel)![1]!.match(/(?<=<th[^>]*>)[^<]+/g)!;
+    expect(heads.slice(0, 3)).toEqual(["Setting", "ops/s", "Read p50"]);
+    expect(heads.slice(-4)).toEqual(["R", "W", "Engine", "Ran"]);
+    expect(panel).toContain("The same wherever it applies: N 3 · R+W&gt;N: yes · ");
+  });
+
+  test("the setting to take has lost no acknowledged write", () => {
+    const lost = makeQuorumRow({ r: 1, w: 1 });
+    const rows = [
+      { ...lost, staleness: { ...lost.staleness!, lostUpdates: 258, gone: 258 } },
+      makeQuorumRow({ r: 2, w: 2 }),
+    ];
+    const text = reportHtml([makeResult(rows)]).replaceAll("\u202f", " ");
+    expect(text).toMatch(
+      /The fastest without stale reads or lost writes: r2 w2, [\d.]+ k ops\/s\./,
+    );
+    expect(text).toMatch(/The fastest of all: r1 w1, .*, but 258 acknowledged writes were gone/);
+  });
+
+  test("of settings that are equally fast, none is called the fastest", () => {
+    const rows = [1, 2, 3].flatMap((run) => {
+      return [2, 3].map((r) => ({ ...makeQuorumRow({ r, w: 2 }), run, opsPerSec: 1000 + r }));
+    });
+    const text = reportHtml([makeResult(rows)]);
+    expect(text).toMatch(
+      /No leader without stale reads: r3, .* is equivalent \(within 5 %\) to r2/,
+    );
+    expect(reportHtml([makeResult(rows.slice(0, 2))])).toContain("This order may be chance");
+  });
+
+  test("a failed run is named with its reason, here and among the doubts", () => {
+    expect(section).toContain(`1 of 4 runs failed: ${FAILURE}`);
+    const doubts = page.slice(page.indexOf('id="warnings"'), page.indexOf('id="command"'));
+    expect(doubts).toContain(`Failed, and in no comparison: r2 w2 write-read run 4: ${FAILURE}`);
+  });
+
+  test("over data centres it says where clients sit, and what they missed there", () => {
+    const centres = { eu: { reads: 100, staleReads: 5 }, us: { reads: 200, staleReads: 50 } };
+    const row = makeQuorumRow({ r: 1, w: 1, staleReads: 55 });
+    const far: Row = {
+      ...row,
+      cluster: { ...row.cluster!, clients: { eu: 8, us: 7 } },
+      staleness: { ...row.staleness!, centres },
+    };
+    const text = reportHtml([makeResult([far])]);
+    expect(text).toContain("clients in eu 8, us 7");
+    expect(text).toMatch(/<th class="n">Stale in eu<\/th><th class="n">Stale in us<\/th>/);
+    expect(text).toMatch(/<td>5\.00\s%<\/td><td>25\.0\s%<\/td><\/tr>/);
+    expect(section).not.toContain("Stale in");
+  });
+});

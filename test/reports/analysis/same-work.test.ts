@@ -1,0 +1,109 @@
+// Goal: whoever did the same work at the same durability is compared, whatever it is, and nobody
+// else.
+
+import { expect, test } from "vitest";
+import { comparisonSets, labelResults, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { type MixedAnswer, mixedAnswer } from "../../../reports/analysis/same-work.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { makeComparison, makeResult, makeRow } from "../fixture.ts";
+import { CLUSTER, makeMixedRows, threeRuns } from "../mixed-fixture.ts";
+import { makeStartResult } from "../quorum-fixture.ts";
+
+function answerOf(rows: readonly Row[]): MixedAnswer | undefined {
+  const results = [makeResult(rows)];
+  return mixedAnswer(comparisonSets(results, subjectsOf(results, labelResults(results))));
+}
+
+const NAME = "The cluster lsm x3 n3 QUORUM processes";
+const ENGINE = "lsm alone (50.0 times, 50.0 to 50.0)";
+const LOSS = "It loses acknowledged writes if 2 machines fail at once.";
+
+test("our cluster beside all others, whether it wins or loses, and how sure that is", () => {
+  const slow = answerOf(makeMixedRows({}))!;
+  expect(slow.text).toBe(
+    `${NAME} was slower than redis (4.00 times, 4.00 to 4.00) and ${ENGINE}. ${LOSS}`,
+  );
+  expect(slow.notes).toEqual([expect.stringContaining("95 % confidence")]);
+  expect(slow.works.map(({ set }) => set.groups.length)).toEqual([3]);
+  expect(answerOf(makeMixedRows({ redis: 1000 }))!.text).toContain(
+    `slower than ${ENGINE}; faster than redis (2.00 times, 2.00 to 2.00)`,
+  );
+  expect(answerOf(makeMixedRows({ redis: 2010 }))!.text).toContain(
+    "; equivalent (within 5 %) to redis",
+  );
+  const noisy = makeMixedRows({ redis: 2010 }).map((row) => {
+    return row.engine === "redis" ? { ...row, opsPerSec: 1000 * row.run } : row;
+  });
+  expect(answerOf(noisy)!.text).toMatch(/; inconclusive against redis .*runs of each/);
+});
+
+test("a cache belongs to the store, and not to the work", () => {
+  const rows = makeMixedRows({});
+  const large = threeRuns("lsm", 200_000, { target: "engine", cacheBytes: 2 ** 30 });
+  const { works } = answerOf([...rows, ...large])!;
+  const names = works.flatMap(({ set }) => set.groups.map(({ subject }) => subject.name));
+  expect(names.toSorted()).toEqual([
+    "lsm x3 n3 QUORUM processes",
+    "lsm, cache 1.00\u202fGiB",
+    "lsm, cache 64.0\u202fMiB",
+    "redis",
+  ]);
+});
+
+test.each<[string, Partial<Row>, string]>([
+  ["at another durability", { durability: "group" }, "durability group"],
+  ["with more clients", { concurrency: 64, loop: { kind: "closed", clients: 64 } }, "64 clients"],
+  [
+    "with other properties of the workload",
+    { properties: { requestdistribution: "uniform" } },
+    "requestdistribution uniform",
+  ],
+  ["with more records", { records: 200_000 }, "200,000 records"],
+])("%s nothing is ranked, and what differs is said", (_, over, told) => {
+  const { text, notes, works } = answerOf(makeMixedRows({}, over))!;
+  expect(text).toBe(`${NAME} was slower than ${ENGINE}. ${LOSS}`);
+  expect(notes.at(-1)).toContain(`redis (workloada · ${told})`);
+  expect(works.map(({ set }) => set.groups.length)).toEqual([2, 1]);
+  const two = makeMixedRows({}, over).filter(({ target }) => target !== "engine");
+  expect(answerOf(two)!.text).toMatch(/^No ranking: only the same work .* compares/);
+  expect(answerOf(two)!.text).toContain(told);
+});
+
+test("a server at another durability is named with the cure, and no other work is", () => {
+  const cure = "To rank redis too, change the durability of the server, or of the others.";
+  expect(answerOf(makeMixedRows({}, { durability: "group" }))!.notes.at(-1)).toContain(cure);
+  const more = answerOf(makeMixedRows({}, { records: 200_000 }))!;
+  expect(more.notes.at(-1)).not.toContain("durability of the server");
+});
+
+test("one run of each is no ranking, and errors are none either", () => {
+  const rows = makeMixedRows({});
+  expect(answerOf(rows.filter(({ run }) => run === 1))!.text).toMatch(
+    /^Figures from 1 run of each/,
+  );
+  const failing = rows.map((row) => (row.engine === "redis" ? { ...row, errors: 7 } : row));
+  expect(answerOf(failing)!.text).toMatch(
+    /than lsm alone .* Not ranked: redis \(7 operations failed\)\.$/,
+  );
+});
+
+test("of several works each has its sentence", () => {
+  const rows = makeMixedRows({});
+  const { text, notes } = answerOf([
+    ...rows,
+    ...rows.map((row) => ({ ...row, benchmark: "workloadb" })),
+  ])!;
+  expect(text).toBe("lsm led in both ranked comparisons: workloada, workloadb.");
+  expect(notes.map((note) => note.split(" was ")[0])).toEqual([
+    `workloada: ${NAME}`,
+    `workloadb: ${NAME}`,
+  ]);
+});
+
+test("engines alone, clusters alone and virtual time have answers of their own", () => {
+  expect(answerOf(makeComparison(3, ["workloada"], 3).rows)).toBeUndefined();
+  expect(answerOf(makeStartResult().rows)).toBeUndefined();
+  const virtual = { target: "sim", cluster: { ...CLUSTER, latency: "lan" } };
+  expect(answerOf([makeRow(), makeRow({ over: virtual })])).toBeUndefined();
+  expect(answerOf(makeMixedRows({}).filter(({ target }) => target === "store"))).toBeUndefined();
+});

@@ -1,0 +1,132 @@
+import { expect, test } from "vitest";
+import { subjectsOf } from "../../../reports/analysis/groups.ts";
+import { sweepsOf } from "../../../reports/analysis/sweeps.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { makeResult, makeRow } from "../fixture.ts";
+
+type Factors = NonNullable<Row["factors"]>;
+
+function varied(factors: Factors, over: Partial<Row> = {}): Row {
+  const engine = String(factors.engine ?? "lsm");
+  return makeRow({ engine, intervals: 2, over: { factors, ...over } });
+}
+
+function sweepsIn(rows: readonly Row[]) {
+  return sweepsOf(subjectsOf([makeResult(rows)], [""]));
+}
+
+/** Each line as its label and the x values, with the number of runs of each. */
+function shapeOf(rows: readonly Row[]) {
+  return sweepsIn(rows).map(({ title, setting, lines }) => {
+    const points = lines.map((line) => {
+      return [line.label, ...line.points.map(({ x, rows }) => `${x}: ${rows.length}`)].join(" ");
+    });
+    return [title, setting, ...points];
+  });
+}
+
+const SIZES = [1024, 64, 256];
+
+test("a line for each engine, a point for each value, in their order", () => {
+  const rows = ["lsm", "hashlog", "null"].flatMap((engine) => {
+    return SIZES.flatMap((valueBytes) => {
+      return [1, 2].map((run) => varied({ engine, valueBytes }, { run, valueBytes }));
+    });
+  });
+  expect(shapeOf(rows)).toEqual([
+    ["workloada", "valueBytes", "lsm 64: 2 256: 2 1024: 2", "hashlog 64: 2 256: 2 1024: 2"],
+  ]);
+  const two = rows.filter(({ valueBytes }) => valueBytes !== 256);
+  expect(shapeOf(two), "two values are no sweep").toEqual([]);
+});
+
+test("other settings make other lines, and a second sweep makes charts of its own", () => {
+  const settings = ["true", "false"].flatMap((tiered) => {
+    return SIZES.flatMap((valueBytes) => {
+      return [1, 2, 3, 4].map((clients) => ({ "lsm.tiered": tiered, valueBytes, clients }));
+    });
+  });
+  const charts = shapeOf(settings.map((each) => varied(each)));
+  expect(charts.map(([title, setting]) => [title, setting])).toEqual([
+    ["workloada, valueBytes=64 B".replace(" B", "\u202fB"), "clients"],
+    ["workloada, valueBytes=256 B".replace(" B", "\u202fB"), "clients"],
+    ["workloada, valueBytes=1.00 KiB".replace(" K", "\u202fK"), "clients"],
+  ]);
+  expect(charts[0]!.slice(2)).toEqual([
+    "lsm tiered=true 1: 1 2: 1 3: 1 4: 1",
+    "lsm tiered=false 1: 1 2: 1 3: 1 4: 1",
+  ]);
+});
+
+test("what follows from the setting is no setting of its own", () => {
+  const rows = [1, 2, 3].map((size) => varied({ memoryBytes: 4 * size, cacheBytes: size }));
+  expect(shapeOf(rows)).toEqual([["workloada", "memoryBytes", "lsm 4: 1 8: 1 12: 1"]]);
+});
+
+test("a value at which all runs failed is a gap with its reason", () => {
+  const failure = "ENGINE_NO_SPACE: the disk is full";
+  const rows = SIZES.map((valueBytes) => {
+    return varied({ valueBytes }, valueBytes === 256 ? { failure, operations: 0 } : {});
+  });
+  const [sweep] = sweepsIn(rows);
+  expect(sweep!.lines[0]!.points.map((point) => point.failure)).toEqual([
+    undefined,
+    failure,
+    undefined,
+  ]);
+});
+
+test("what was computed is swept too, however often it was computed", () => {
+  const rows = [1, 10, 100].map((tokens) => {
+    const factors = { strategy: "plain-random", tokens, rings: 101 - tokens };
+    return makeRow({ engine: "computed", over: { factors, figures: { spread: 1 / tokens } } });
+  });
+  expect(shapeOf(rows)).toEqual([["workloada", "tokens", " 1: 1 10: 1 100: 1"]]);
+});
+
+test("the answers of choose, which are named by their factors, are one sweep", () => {
+  const rows = [64, 256, 1024].flatMap((valueBytes) => {
+    const factors = { value: `${valueBytes}` };
+    const benchmark = `value ${valueBytes}`;
+    return ["lsm", "lmdb"].map((engine) => {
+      return makeRow({ engine, benchmark, intervals: 2, over: { factors, valueBytes } });
+    });
+  });
+  expect(shapeOf(rows)).toEqual([
+    ["all answers", "valueBytes", "lsm 64: 1 256: 1 1024: 1", "lmdb 64: 1 256: 1 1024: 1"],
+  ]);
+});
+
+test("the answers of start are a sweep for each of their workloads", () => {
+  const rows = [1, 4, 16].flatMap((clients) => {
+    return ["workloada", "workloadc"].map((workload) => {
+      const over = { factors: { clients: `${clients}` }, concurrency: clients };
+      return makeRow({ benchmark: `${workload}, clients ${clients}`, intervals: 2, over });
+    });
+  });
+  expect(shapeOf(rows)).toEqual(
+    ["workloada", "workloadc"].map((name) => [name, "clients", "hashlog 1: 1 4: 1 16: 1"]),
+  );
+});
+
+test("results without factors are swept by their fields", () => {
+  const cores = [1, 2, 4].map((count) => {
+    const elapsedNs = count === 4 ? 1e8 : 1e10;
+    return makeRow({ engine: "lmdb", intervals: 2, over: { cores: count, elapsedNs } });
+  });
+  expect(shapeOf(cores), "too short a run tells nothing of cores").toEqual([
+    ["workloada", "cores", "lmdb 1: 1 2: 1 4: 0"],
+  ]);
+});
+
+test("the knee is where throughput over latency is highest, if more load was tried", () => {
+  const at = (ratePerSec: number) => {
+    const opsPerSec = Math.min(ratePerSec, 500);
+    const mean = ratePerSec < 500 ? 1e6 : 1e9;
+    const latencyNs = { mean, p50: mean, p95: mean, p99: mean, p999: mean, max: mean };
+    return varied({ rate: ratePerSec }, { opsPerSec, latencyNs });
+  };
+  const kneeOf = (...rates: number[]) => sweepsIn(rates.map(at))[0]!.lines[0]!.knee;
+  expect(kneeOf(100, 400, 500, 800)).toBe(1);
+  expect(kneeOf(100, 200, 300)).toBeUndefined();
+});

@@ -1,0 +1,383 @@
+import { describe, expect, test } from "vitest";
+import { comparisonSets, labelResults, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { listContenders, overallVerdict, setVerdict } from "../../../reports/analysis/verdict.ts";
+import type { Loop, Result, Row } from "../../../reports/model/result.ts";
+import { ENVIRONMENT, makeResult, makeRow } from "../fixture.ts";
+
+function verdicts(results: readonly Result[], labels?: readonly string[]) {
+  const subjects = subjectsOf(results, labelResults(results, labels));
+  return comparisonSets(results, subjects).map(setVerdict);
+}
+
+/** A row for each of the rates, run 1, 2, ... */
+function runs(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
+  const options = { engine, intervals: 2, operations: ["READ"] };
+  return rates.map((opsPerSec, i) => makeRow({ ...options, run: i + 1, opsPerSec, over }));
+}
+
+function places(rows: readonly Row[]): string[][] {
+  const [only] = verdicts([makeResult(rows)]);
+  return only!.places.map((place) => place.map(({ group }) => group.subject.name));
+}
+
+function text(rows: readonly Row[]): string {
+  return overallVerdict(verdicts([makeResult(rows)])).replaceAll("\u202f", " ");
+}
+
+describe("a ranking", () => {
+  test("gives the lead with its interval", () => {
+    const rows = [...runs("lmdb", [50, 52, 54]), ...runs("hashlog", [100, 98, 110])];
+    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
+    expect(text(rows)).toBe(
+      "hashlog was fastest: 100 ops/s, 1.97 times lmdb (95 % interval: 1.78 to 2.18). Then " +
+        "lmdb at 52.0 ops/s.",
+    );
+  });
+
+  test("finds a lead on a drifting machine, although the ranges overlap", () => {
+    const rows = [...runs("lmdb", [50, 70, 100]), ...runs("hashlog", [61, 84, 119])];
+    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
+  });
+
+  test("is inconclusive for noisy runs, although their ranges are apart", () => {
+    const rows = [...runs("lmdb", [50, 70, 89]), ...runs("hashlog", [120, 100, 90])];
+    expect(places(rows)).toEqual([["hashlog", "lmdb"]]);
+    expect(text(rows)).toBe(
+      "No leader: hashlog at 100 ops/s, lmdb at 70.0 ops/s. hashlog against lmdb is " +
+        "inconclusive: 1.51 times lmdb (95 % interval: 0.51 to 4.46); about 11 runs of each " +
+        "would decide.",
+    );
+  });
+
+  test("calls stores equivalent only if the whole interval is within the margin", () => {
+    const rows = [...runs("lmdb", [100, 100.2, 100.1]), ...runs("hashlog", [102, 102.1, 102.3])];
+    expect(text(rows)).toBe(
+      "No leader: hashlog at 102 ops/s, lmdb at 100 ops/s. hashlog is equivalent (within 5 " +
+        "%) to lmdb: 1.02 times lmdb (95 % interval: 1.02 to 1.02).",
+    );
+  });
+
+  test("names the decided pairs of a shared first place", () => {
+    const rows = [
+      ...runs("a", [100, 101, 102]),
+      ...runs("b", [99, 100, 101]),
+      ...runs("c", [20, 21, 20]),
+      ...runs("noisy", [15, 95, 40]),
+    ];
+    expect(places(rows)).toEqual([["a", "b", "noisy", "c"]]);
+    expect(text(rows)).toBe(
+      "No leader: a at 101 ops/s, b at 100 ops/s, noisy at 40.0 ops/s, c at 20.0 ops/s. a " +
+        "against b and noisy is inconclusive: 1.01 times b (95 % interval: 0.33 to 3.07); 100 " +
+        "or more runs of each, or longer ones, would be needed to decide. Decided: a is " +
+        "ahead of c; b is ahead of c.",
+    );
+  });
+
+  test("offers its metric and the comparison of any two ranked groups", () => {
+    const rows = [50, 100, 900].flatMap((rate, i) => {
+      return runs(["lmdb", "hashlog", "null"][i]!, [rate, rate, rate]);
+    });
+    const [verdict] = verdicts([makeResult(rows)]);
+    const [lmdb, hashlog, harness] = verdict!.set.groups;
+    expect(verdict!.metric.name).toBe("opsPerSec");
+    expect(verdict!.compare(lmdb!, hashlog!)).toMatchObject({ verdict: "worse", ratio: 0.5 });
+    expect(verdict!.compare(lmdb!, harness!)).toBeUndefined();
+  });
+
+  test("includes compactions, also beside an unusable store that does not report them", () => {
+    const settling = (engine: string, rate: number, opsPerSec: number) => {
+      return runs(engine, [rate, rate, rate], { settled: { ms: 1, opsPerSec } });
+    };
+    const rows = [...settling("lazy", 1000, 20), ...settling("eager", 100, 80)];
+    const writing = [1, 2, 3].map((run) => makeRow({ engine: "x", run, opsPerSec: 5 }));
+    const partial = writing.map((row) => ({ ...row, partial: true }));
+    expect(text([...rows, ...partial])).toMatch(/^eager was fastest, compactions included: 80.0/);
+    expect(text([...rows, ...writing])).toMatch(/^lazy was .* Pending compactions are not counted/);
+  });
+
+  test("leaves out a store of which a run failed under the same conditions", () => {
+    const own = { properties: { skew: "0" }, factors: { skew: 0 } };
+    const rows = [
+      ...runs("lmdb", [50, 51, 52], own),
+      ...runs("hashlog", [100, 101, 102], own),
+      ...runs("lsm", [200, 201, 202], own),
+    ];
+    // A run that fails early has neither the engine's version nor the workload's properties.
+    const early = { run: 4, failure: "killed", operations: 0, engineVersion: "" };
+    const failed = (skew: number) => runs("lsm", [0], { ...early, factors: { skew } });
+    expect(places([...rows, ...failed(0)])).toEqual([["hashlog"], ["lmdb"]]);
+    expect(text([...rows, ...failed(0)])).toContain("Not ranked: lsm (run 4 failed: killed).");
+    expect(places([...rows, ...failed(1)])[0]).toEqual(["lsm"]);
+  });
+
+  test("needs several seeds in virtual time", () => {
+    const rows = [...runs("a", [50], { target: "sim" }), ...runs("b", [99], { target: "sim" })];
+    expect(text(rows)).toContain("no ranking: in virtual time another seed gives other values");
+  });
+
+  test("leaves out what a time limit ended early", () => {
+    const rows = [
+      ...runs("sqlite", [500, 510, 520], { cutShortOf: 1_000_000 }),
+      ...runs("lmdb", [50, 52, 54]),
+      ...runs("hashlog", [100, 90, 110]),
+    ];
+    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
+    expect(text(rows)).toContain("Not ranked: sqlite (ended by the time limit)");
+  });
+
+  test("says why a place below the leader is shared", () => {
+    const rows = [
+      ...runs("hashlog", [1000, 1010, 1020]),
+      ...runs("a", [40, 44, 42]),
+      ...runs("b", [45, 41, 46]),
+      ...runs("d", [2, 2, 2]),
+    ];
+    expect(places(rows)).toEqual([["hashlog"], ["b", "a"], ["d"]]);
+    expect(text(rows)).toMatch(/\(their order is inconclusive; about \d+ runs of each would/);
+  });
+
+  test.each([1, 2])("is not given with %d runs, and the verdict says why", (count) => {
+    const rows = [
+      ...runs("lmdb", [50, 51].slice(0, count)),
+      ...runs("hashlog", [100, 101].slice(0, count)),
+    ];
+    expect(places(rows)).toEqual([]);
+    expect(text(rows)).toContain("no ranking");
+    expect(text(rows)).toContain("A ranking needs 3 runs of each.");
+    expect(text(rows)).not.toContain("fastest");
+  });
+
+  test("is not given when one store has too few runs", () => {
+    const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100])];
+    expect(text(rows)).toBe("No ranking: it needs 3 runs of each, and there are of hashlog 1 run.");
+  });
+
+  test("leaves out the harness, interrupted rows and rows with errors", () => {
+    const rows = [
+      ...runs("null", [9000, 9001, 9002]),
+      ...runs("null valueBytes=10", [9500, 9501, 9502]),
+      ...runs("lmdb", [50, 51, 52]),
+      ...runs("hashlog", [100, 101, 102]),
+      ...runs("rocksdb", [500, 501, 502], { partial: true }),
+      ...runs("sqlite", [600, 601, 602], { errors: 2 }),
+    ];
+    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
+    const harness = "(it measures the harness, not a store)";
+    const left = "rocksdb (interrupted), sqlite (2 operations failed).";
+    expect(text(rows)).toContain(
+      `Not ranked: null ${harness}, null valueBytes=10 ${harness}, ${left}`,
+    );
+  });
+
+  test("tells errors that faults were to cause from others", () => {
+    const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
+    const rows = runs("redis", [100], { errors: 20, faults });
+    // The rate of older rows counts the failed operations too.
+    for (const row of rows) delete row.succeeded;
+    expect(text(rows)).toContain("redis (20 operations failed in a run with faults)");
+  });
+
+  test("of runs with faults says who lost what, best first, and not who is fast", () => {
+    const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
+    const judged = (name: string, gone: number, staleReads: number, errors = 0) => {
+      const counts = { reads: 1000, staleReads, writes: 500, writesMissed: 0, lostUpdates: gone };
+      const more = { gone, versionsBehindMax: 0, ownWritesMissed: 0, readsGoneBack: 0 };
+      const staleness = { ...counts, ...more, interval: [0, 1] as [number, number] };
+      return runs(name, [100], { errors, faults, staleness });
+    };
+    const rows = [
+      ...judged("hashlog", 3, 20),
+      ...judged("sqlite", 0, 10),
+      ...judged("lmdb", 0, 0, 7),
+    ];
+    expect(text(rows)).toBe(
+      "No acknowledged write was lost, and no read was stale: lmdb (7 operations failed). " +
+        "sqlite: 1.00 % of the reads stale. " +
+        "hashlog: 3 of 500 acknowledged writes lost, 2.00 % of the reads stale.",
+    );
+  });
+
+  test("writes from before the measurement are no part of those in it", () => {
+    const faults = [{ kind: "command", atMs: 1000, of: ["redis-cli flushall"] }];
+    const counts = { reads: 0, staleReads: 0, writes: 430, writesMissed: 0, lostUpdates: 500 };
+    const more = { gone: 70, goneEarlier: 430, versionsBehindMax: 0 };
+    const staleness = { ...counts, ...more, ownWritesMissed: 0, readsGoneBack: 0 };
+    const judged = { ...staleness, interval: [0, 1] as [number, number] };
+    expect(text(runs("redis", [100], { faults, staleness: judged }))).toBe(
+      "redis: 70 of 430 acknowledged writes lost, 430 writes from before the measurement lost.",
+    );
+  });
+
+  test("is not given over latencies recorded for some only", () => {
+    const off: Partial<Row> = { perOperation: [], intervals: [] };
+    const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100, 101, 102], off)];
+    for (const row of rows) if (row.engine === "hashlog") delete row.latencyNs;
+    expect(text(rows)).toContain("latencies were recorded for some stores only");
+  });
+});
+
+describe("only equal conditions are compared", () => {
+  test.each([
+    ["durability", { durability: "sync" }],
+    ["concurrency", { concurrency: 64 }],
+    ["records", { records: 5 }],
+    ["value size", { valueBytes: 5 }],
+    ["cache", { cacheBytes: 5 }],
+    ["benchmark", { benchmark: "workloadb" }],
+  ] satisfies [string, Partial<Row>][])("%s", (_name, over) => {
+    const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100, 101, 102], over)];
+    const found = verdicts([makeResult(rows)]);
+    expect(found).toHaveLength(2);
+    for (const verdict of found) expect(verdict.places).toEqual([]);
+    expect(new Set(found.map((verdict) => verdict.set.title)).size).toBe(2);
+  });
+
+  test("hardware", () => {
+    const there = { ...ENVIRONMENT, cpuModel: "Other CPU" };
+    const found = verdicts([
+      makeResult(runs("hashlog", [50, 51, 52])),
+      makeResult(runs("hashlog", [100, 101, 102]), { environment: there }),
+    ]);
+    expect(found.map((verdict) => verdict.set.title)).toEqual([
+      "workloada · Example CPU 3000",
+      "workloada · Other CPU",
+    ]);
+  });
+});
+
+describe("an open loop", () => {
+  const open = (invalid: boolean): Loop => ({
+    kind: "open",
+    arrivals: "poisson",
+    ratePerSec: 1000,
+    clients: 8,
+    invalid,
+  });
+  const row = (engine: string, run: number, medianNs: number, invalid = false): Row =>
+    makeRow({ engine, run, medianNs, loop: open(invalid), opsPerSec: 1000 });
+
+  test("is ranked by the p99 of the response time, lowest first", () => {
+    const rows = [1, 2, 3].flatMap((run) => [row("slow", run, 1e7), row("quick", run, 1000)]);
+    expect(places(rows)).toEqual([["quick"], ["slow"]]);
+    expect(text(rows)).toContain("quick had the lowest p99 response time");
+  });
+
+  test("an invalid run is not ranked", () => {
+    const rows = [1, 2, 3].flatMap((run) => [
+      row("slow", run, 1e7),
+      row("quick", run, 1000, run === 2),
+    ]);
+    expect(places(rows)).toEqual([]);
+    expect(text(rows)).toContain("quick (invalid: the load generator was the bottleneck)");
+  });
+});
+
+describe("over several sets", () => {
+  const led = (engine: string, benchmark: string): Row[] => [
+    ...runs(engine, [100, 101, 102], { benchmark }),
+    ...runs("z", [50, 51, 52], { benchmark }),
+  ];
+
+  test("one leader", () => {
+    const rows = [...led("hashlog", "a"), ...led("hashlog", "b"), ...led("hashlog", "c")];
+    expect(text(rows)).toBe("hashlog led in all 3 ranked comparisons: a, b, c.");
+  });
+
+  test("several leaders, a tie and an unranked set", () => {
+    const rows = [
+      ...led("hashlog", "a"),
+      ...led("hashlog", "b"),
+      ...led("lmdb", "c"),
+      ...runs("x", [1, 2, 3], { benchmark: "d" }),
+      ...runs("y", [1, 2, 3], { benchmark: "d" }),
+      ...runs("x", [1, 2, 3], { benchmark: "e" }),
+      ...runs("x", [10, 12, 11], { benchmark: "f" }),
+      ...runs("y", [12, 10, 12], { benchmark: "f" }),
+    ];
+    expect(text(rows)).toBe(
+      "Of 5 ranked comparisons, hashlog led in 2 (a, b); lmdb in 1 (c); the best are " +
+        "equivalent (within 5 %) in 1 (d); the result is inconclusive in 1 (f); 100 or more " +
+        "runs of each, or longer ones, would be needed to decide. 1 more could not be ranked.",
+    );
+  });
+
+  test("a clear lead counts among any number of ties", () => {
+    const tied = (benchmark: string) => {
+      return ["hashlog", "z"].flatMap((engine) => runs(engine, [1, 2, 3], { benchmark }));
+    };
+    expect(text([...led("hashlog", "a"), ...tied("b"), ...tied("c")])).toContain(
+      "hashlog led in 1 (a)",
+    );
+    expect(text([...tied("b"), ...tied("c")])).toBe(
+      "No store led: the best are equivalent (within 5 %) in both ranked comparisons.",
+    );
+  });
+
+  test("no rows at all", () => {
+    expect(text([])).toBe("Nothing was measured: the result has no rows.");
+  });
+});
+
+test("results of one machine are compared, engines side by side, under their labels", () => {
+  const results = [
+    makeResult([...runs("hashlog", [50, 51, 52]), ...runs("lmdb", [5, 6, 7])]),
+    makeResult([...runs("hashlog", [100, 101, 102])]),
+  ];
+  const [verdict] = verdicts(results, ["before", "after"]);
+  const names = verdict!.set.groups.map((group) => group.subject.name);
+  expect(names).toEqual(["hashlog · before", "hashlog · after", "lmdb · before"]);
+  expect(verdict!.text).toContain("hashlog · after was fastest");
+  expect(verdict!.text).toContain("Runs of different results were not interleaved");
+});
+
+test("labels are told apart", () => {
+  const result = makeResult([]);
+  const title = "Engines under YCSB A, 2026-01-31 12:00:00 UTC";
+  expect(labelResults([result, result])).toEqual([title, `${title} (2)`]);
+  expect(labelResults([result, result], ["x"])).toEqual(["x", title]);
+});
+
+test("a store that another has beaten is no contender, although it shares the first place", () => {
+  const rows = [
+    ...runs("lsm", [200, 201, 199, 200, 202, 200]),
+    ...runs("hashlog", [100, 101, 99, 100, 101, 100]),
+    ...runs("wild", [90, 260, 100, 250, 95, 240]),
+  ];
+  expect(places(rows)).toEqual([["lsm", "wild", "hashlog"]]);
+  const contenders = listContenders(verdicts([makeResult(rows)])[0]!);
+  expect(contenders.map(({ subject }) => subject.name)).toEqual(["lsm", "wild"]);
+});
+
+test("the summary names the comparison that the fewest runs would decide", () => {
+  const rows = Object.entries({ near: [130, 110, 125], far: [140, 60, 105] }).flatMap(
+    ([benchmark, rates]) => [
+      ...runs("a", rates, { benchmark }),
+      ...runs("b", [100, 100, 100], { benchmark }),
+    ],
+  );
+  expect(text(rows)).toMatch(
+    /about \d runs of each would decide near, and 100 or more all of them/,
+  );
+});
+
+test("a store that leaves its compactions undone is not ranked with compactions included", () => {
+  const settle = (row: Row) => ({ ...row, settled: { ms: 1, opsPerSec: row.opsPerSec } });
+  const never = runs("never", [900, 910, 905], { compactionLeftBytes: 2 ** 30 });
+  expect(text([...never, ...runs("eager", [100, 101, 99])].map(settle))).toContain(
+    "Not ranked: never (it left 1.00 GiB of compactions undone)",
+  );
+});
+
+test("runs whose records could not be read do not show that nothing was lost", () => {
+  const staleness = {
+    reads: 10,
+    staleReads: 0,
+    writes: 10,
+    gone: 0,
+    unread: 4,
+  } as Row["staleness"];
+  const rows = runs("lsm", [1], { faults: [{ kind: "kill", atMs: 0, of: ["n1"] }], staleness });
+  expect(text(rows)).toBe(
+    "lsm: no loss was seen, but its runs are unusable (4 records could not be read at the end).",
+  );
+});

@@ -1,0 +1,28 @@
+// Goal: the text and the verdict of `engines --suite faults` say no more than was tried.
+
+import { expect, test } from "vitest";
+import {
+  type FaultResult,
+  type FaultRow,
+  faultText,
+  verdictOf,
+} from "../../../reports/model/fault-result.ts";
+
+const counts = { detected: 0, recovered: 0, prefix: 0, wrongValue: 0, missingKey: 0 };
+const row: FaultRow = {
+  ...{ engine: "x", engineVersion: "1", durability: "os", fault: "full disk", cases: 0 },
+  ...{ ...counts, resurrected: 0, crash: 0, hang: 0, note: "not tried: why" },
+};
+
+test("a row without cases says why", () => {
+  const rows = [row, { ...row, engine: "y" }];
+  const text = faultText({ rows, skipped: [], seed: 7 } as unknown as FaultResult);
+  expect(text).toBe("No case was tried.\nSeed: 7\n\nNote: x, y: full disk: not tried: why\n");
+});
+
+test("the verdict is on engines that had cases", () => {
+  const tried = { ...row, engine: "y", cases: 3, recovered: 3 };
+  expect(verdictOf([row, tried])).toBe("No lie, crash or hang of y in these cases.");
+  const liar = { ...tried, engine: "z", missingKey: 1 };
+  expect(verdictOf([row, tried, liar])).toMatch(/: z\. Of y: none\.$/);
+});

@@ -1,0 +1,53 @@
+// Names of clusters: the same on the page, in warnings and on the terminal.
+
+import { expect, test } from "vitest";
+import { subjectsOf } from "../../../reports/analysis/groups.ts";
+import { leftOutWords, shortStoreNames } from "../../../reports/text/store-names.ts";
+import { reportWarnings } from "../../../reports/text/warnings.ts";
+import { makeResult, makeRow } from "../fixture.ts";
+import { makeMixedRows } from "../mixed-fixture.ts";
+
+test("a cluster beside other stores has one name in subjects and warnings", () => {
+  const rows = makeMixedRows({}).map((row) => {
+    return row.target === "processes" ? { ...row, errors: 1 } : row;
+  });
+  const result = makeResult(rows);
+  const subjects = shortStoreNames(subjectsOf([result], ["label"]));
+  expect(subjects.map(({ name }) => name)).toContain("cluster of lsm");
+  expect(leftOutWords(subjects)).toBe("lsm x3 n3 QUORUM processes");
+  const failed = reportWarnings([result], ["label"]).find((text) => text.includes("failed"));
+  expect(failed).toMatch(/^Operations failed: cluster of lsm workloada run 1 \(1\)/);
+});
+
+test("levels of reads and writes are words, and what all share is left out", () => {
+  const engines = ["memory x9 n9 rLOCAL_ONE wQUORUM lww", "memory x9 n9 rQUORUM wLOCAL_QUORUM lww"];
+  const cluster = { nodes: 9, n: 9, conflicts: "lww" };
+  const rows = engines.map((engine) => makeRow({ engine, over: { target: "sim", cluster } }));
+  const subjects = shortStoreNames(subjectsOf([makeResult(rows)], ["label"]));
+  expect(subjects.map(({ name }) => name)).toEqual([
+    "reads LOCAL_ONE writes QUORUM",
+    "reads QUORUM writes LOCAL_QUORUM",
+  ]);
+  expect(leftOutWords(subjects)).toBe("memory x9 n9 lww");
+});
+
+test("variants of an engine are named by what differs, and are told apart", () => {
+  const names = (variants: readonly Record<string, string | number>[]) => {
+    const rows = variants.map((settings) => {
+      const words = Object.entries(settings).map(([name, value]) => ` ${name}=${value}`);
+      return makeRow({ engine: `lsm${words.join("")}` });
+    });
+    const all = subjectsOf([makeResult([...rows, makeRow({ engine: "lmdb" })])], ["label"]);
+    return shortStoreNames(all).map(({ name }) => name);
+  };
+  const shared = { memtableBytes: 65536, tableBytes: 262144 };
+  const policies = ["leveled", "lazy-leveled", "./mine.ts"];
+  expect(names(policies.map((compaction) => ({ compaction, ...shared })))).toEqual([
+    ...["lsm leveled", "lsm lazy-leveled", "lsm ./mine.ts", "lmdb"],
+  ]);
+  expect(names([{}, shared])).toEqual(["lsm", "lsm memtableBytes=65536 tableBytes=262144", "lmdb"]);
+  expect(names([shared, { ...shared, tableBytes: 1 }])).toEqual([
+    ...["lsm tableBytes=262144", "lsm tableBytes=1", "lmdb"],
+  ]);
+  expect(names([{ memtableBytes: 1 }])).toEqual(["lsm memtableBytes=1", "lmdb"]);
+});
