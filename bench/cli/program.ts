@@ -167,7 +167,13 @@ function explainParseError(error: unknown, program: Command, argv: readonly stri
   if (!(error instanceof CommanderError)) return error;
   const command = commandOf(program, argv);
   const line = lineOf(error, command, argv);
-  return line === undefined ? error : new UsageError(line);
+  return new UsageError(
+    line ??
+      error.message
+        .replace(/^error: /, "")
+        .trim()
+        .replace(/\s*[\r\n]+\s*/g, "; "),
+  );
 }
 
 function lineOf(

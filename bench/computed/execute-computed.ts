@@ -3,12 +3,12 @@
 import { measureDetection } from "../../cluster/simulation/membership/detection.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
+import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import { emptyRow } from "../run/empty-row.ts";
-import type { RunObserver } from "../run/execute-run.ts";
 import type { Computation } from "../spec/computed.ts";
 import { namedModel } from "../staleness/latency-model.ts";
 import { WarsSamples } from "../staleness/wars-samples.ts";
+import { emptyRow } from "../targets/empty-row.ts";
 import { computePlacement } from "./placement.ts";
 
 /** Gives the share of stale reads with an error of a tenth of a percentage point. */
@@ -16,7 +16,7 @@ const SAMPLES = 250_000;
 
 export async function executeComputed(
   run: PlannedRun,
-  { progress }: Pick<RunObserver, "progress">,
+  { progress }: { readonly progress: RunProgress },
 ): Promise<Row> {
   progress.begin(run.workload.name, true);
   const figures = await compute(run.computed!, new Random(run.seed));

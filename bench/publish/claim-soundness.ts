@@ -6,8 +6,8 @@ import type { ClaimCase, JudgedClaim } from "../../reports/model/claims.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { formatDigits } from "../../reports/text/format.ts";
 import { NO_METRIC, NOT_PREDICTED } from "../methods/claims/checker.ts";
+import { judgeStored } from "../methods/claims/evaluate.ts";
 import { judgeClaims, NO_PARTNER } from "../methods/claims/judge.ts";
-import { judgeStored } from "../methods/experiment/claims.ts";
 import { judgeByMethod1 } from "./method-1/claims.ts";
 
 /** Returns a sentence for each claim that its rows contradict. */

@@ -3,10 +3,10 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
-import type { CliContext } from "../cli/context.ts";
 import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { RunTargetParts } from "../targets/run-target.ts";
+import type { HostContext } from "./context.ts";
 import {
   type ExecuteRun,
   type ExecuteStart,
@@ -36,7 +36,7 @@ export interface LoadSource extends Pick<RunTargetParts, "agents" | "credentials
  * @param dataParent parent of temporary folders for runs in real time.
  */
 export function startExecutor(
-  context: CliContext,
+  context: HostContext,
   dataParent: string,
   seed = 0,
   { stores, ...from }: LoadSource = {},
@@ -92,7 +92,7 @@ const TRIAL_MS_MAX = 5000;
 
 /** For short trials of engines before a plan begins. */
 export function trialsOf(
-  context: CliContext,
+  context: HostContext,
   dataParent: string,
 ): { readonly execute: ExecuteRun; readonly onBegin: () => void } {
   const turns = new Turns(new Random(0));

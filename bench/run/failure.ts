@@ -1,6 +1,5 @@
 // Converts an error to one line on standard error and an exit code.
 
-import { CommanderError } from "commander";
 import { HistoryError } from "../../cluster/checking/history.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
 import { RingError } from "../../cluster/ring/ring.ts";
@@ -99,9 +98,6 @@ export class ToldFailure extends Error {
 export function failureOf(error: unknown): VerbFailure {
   if (error instanceof ToldFailure) return error.failure;
   if (error instanceof UsageError) return { exit: Exit.usage, line: error.message };
-  if (error instanceof CommanderError) {
-    return { exit: Exit.usage, line: oneLine(error.message.replace(/^error: /, "")) };
-  }
   if (error instanceof WorkloadError) {
     const exit = WORKLOAD_FAILURES.has(error.code) ? Exit.failed : Exit.usage;
     return { exit, line: oneLine(error.message) };

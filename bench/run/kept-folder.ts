@@ -2,13 +2,8 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import type { CliContext } from "../cli/context.ts";
-import type {
-  ComparedEngine,
-  ComparedWorkload,
-  SideBySideOptions,
-} from "../methods/choose/trials.ts";
 import { checkDataFolder, checkFolder, warnOfLeftovers } from "../system/folders.ts";
+import type { WarningSink } from "../system/usage.ts";
 import { UsageError } from "../system/usage.ts";
 import { KeptStores } from "./kept-stores.ts";
 
@@ -20,7 +15,7 @@ export const KEEP = [
 
 /** Returns the folder for all data. Throws UsageError as `checkFolder` does. */
 export function dataFolder(
-  context: CliContext,
+  context: WarningSink,
   { keep, dir }: { readonly keep?: string; readonly dir?: string },
 ): string {
   if (keep === undefined) return checkDataFolder(context, "--dir", dir);
@@ -30,7 +25,7 @@ export function dataFolder(
 
 /** Lets `work` use the stores in the folder that `--keep` names, if it does. */
 export async function withKeptStores<T>(
-  context: CliContext,
+  context: WarningSink,
   keep: string | undefined,
   work: (stores: KeptStores | undefined) => Promise<T>,
 ): Promise<T> {
@@ -47,32 +42,4 @@ export async function withKeptStores<T>(
   } finally {
     context.warn(stores.close());
   }
-}
-
-interface Question {
-  readonly engines: readonly ComparedEngine[];
-  readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "load" | "seed">;
-  readonly workload: ComparedWorkload;
-}
-
-/** Gives each engine the folder of its records. */
-export async function keptEngines(
-  context: CliContext,
-  stores: KeptStores | undefined,
-  { engines, run, workload }: Question,
-): Promise<readonly ComparedEngine[]> {
-  if (stores === undefined) return engines;
-  const kept: ComparedEngine[] = [];
-  for (const each of engines) {
-    const { engine, settings: engineSettings, server } = each;
-    if (server !== undefined) {
-      kept.push(each);
-      continue;
-    }
-    const measured = { ...workload, operations: 0, warmupOperations: 0 };
-    const filling = { ...run, ...run.load, engine, engineSettings, workload: measured };
-    const store = await stores.take(filling, { seed: run.seed, tell: context.warn });
-    kept.push({ ...each, kept: store });
-  }
-  return kept;
 }

@@ -14,7 +14,7 @@ import { findRate } from "../plan/find-rate.ts";
 import type { ExperimentPlan, ExperimentRun } from "../plan/plan.ts";
 import { withFactors } from "../plan/plan-text.ts";
 import { isVirtual } from "../spec/targets.ts";
-import { emptyRow } from "./empty-row.ts";
+import { emptyRow } from "../targets/empty-row.ts";
 import type { ExecuteRun, RunObserver } from "./execute-run.ts";
 import { isComplete, type Journal } from "./journal.ts";
 

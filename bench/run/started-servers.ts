@@ -2,7 +2,6 @@
 
 import type { Durability } from "../../engines/engine.ts";
 import { formatBytes } from "../../reports/text/format.ts";
-import type { CliContext } from "../cli/context.ts";
 import type { LocalServers } from "../stores/served/local-servers.ts";
 import {
   countsOf,
@@ -11,6 +10,7 @@ import {
   type LocalStore,
 } from "../stores/served/start-local.ts";
 import { DataDir } from "../system/data-dir.ts";
+import type { HostContext } from "./context.ts";
 
 /** Whether `--store` names a database to start, and not one that runs. */
 export function isStarted(store: string): store is LocalStore {
@@ -19,14 +19,14 @@ export function isStarted(store: string): store is LocalStore {
 
 /** One of each kind and durability serves all questions of a command. */
 export class StartedServers {
-  readonly #context: CliContext;
+  readonly #context: HostContext;
   readonly #dataParent: string;
   readonly #memoryBytes: number | undefined;
   readonly #running = new Map<string, LocalServers>();
   #dataDir: DataDir | undefined;
 
   /** @param memoryBytes limit of each server; undefined for none */
-  constructor(context: CliContext, dataParent: string, memoryBytes?: number) {
+  constructor(context: HostContext, dataParent: string, memoryBytes?: number) {
     this.#context = context;
     this.#dataParent = dataParent;
     this.#memoryBytes = memoryBytes;

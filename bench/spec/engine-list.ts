@@ -5,10 +5,17 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { engineNames } from "../../engines/registry.ts";
-import type { CliContext } from "../cli/context.ts";
 import { BYTE_UNITS, explainSigns, isAmbiguous, parseEngineSetting } from "../system/quantity.ts";
+import type { WarningSink } from "../system/usage.ts";
 import { oneOf, parseList, UsageError } from "../system/usage.ts";
 import { parseValues } from "./numbers.ts";
+
+export interface SkippedEngine {
+  readonly engine: string;
+  readonly reason: string;
+  /** Whether the store is optional and not installed, which is not an error. */
+  readonly isAbsent: boolean;
+}
 
 /**
  * Parses a list of engines. Throws UsageError for a file that does not exist, and for an engine
@@ -157,7 +164,7 @@ export function checkCores(cores: readonly number[], clients: number, flag: stri
 }
 
 /** Says so if the load is to come from more cores than this machine has. */
-export function warnOfCores(context: CliContext, asked: readonly number[]): void {
+export function warnOfCores(context: WarningSink, asked: readonly number[]): void {
   const most = Math.max(0, ...asked);
   const cores = os.availableParallelism();
   if (most <= cores) return;

@@ -2,14 +2,13 @@
 
 import { z } from "zod";
 import type { GivenClaim } from "../methods/claims/judge.ts";
-import type { PlannedRun } from "../plan/planned-run.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
 import { explain, type Wrong } from "./explain.ts";
 import { fileSchema, SAVED } from "./file.ts";
 import { hasEffect, idleSettings } from "./idle.ts";
 import { type PartSettings, partSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
-import { withFollowing, writtenOut } from "./written-out.ts";
+import { writtenOut } from "./written-out.ts";
 import { Source } from "./yaml-source.ts";
 
 type Raw = Readonly<Record<string, unknown>>;
@@ -123,27 +122,6 @@ function parsePart(data: Raw, place: PartPlace): ExperimentPart {
   const wrong = [...idle, ...missingSettings(targets, settings)];
   if (wrong.length > 0) throw mistakesAt(place, wrong);
   return { settings, written: writtenOut(data, targets), targets, place };
-}
-
-type RunOfPart = PlannedRun & { readonly factors: Readonly<Record<string, unknown>> };
-
-/** The experiment as a file with its defaults, for results: `run` takes it again. */
-export function writtenExperiment(
-  { title, seed, gate, claims, parts }: Experiment,
-  runs: readonly RunOfPart[],
-): Raw {
-  const named = parts.map(({ name, written }) => {
-    const its = runs.filter(({ factors }) => factors.part === name);
-    return [name, withFollowing(written, its)] as const;
-  });
-  const isWhole = named.length === 1 && named[0]![0] === undefined;
-  return {
-    ...(title !== undefined && { title }),
-    seed,
-    ...(gate && { gate }),
-    ...(claims && { claims: claims.map(({ given }) => given) }),
-    ...(isWhole ? named[0]![1] : { parts: Object.fromEntries(named) }),
-  };
 }
 
 /** Finds targets of which the file does not say where they run, or what they compute. */

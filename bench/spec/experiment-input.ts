@@ -8,9 +8,9 @@ import { EngineError } from "../../engines/errors.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
 import { knownNames, quoted } from "../../workloads/nearest.ts";
 import { openOnce } from "../measure/store.ts";
-import type { SkippedEngine } from "../methods/engines/compare-engines.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
+import type { SkippedEngine } from "./engine-list.ts";
 import { ExperimentError } from "./experiment-error.ts";
 import { type Experiment, parseExperiment } from "./experiment-file.ts";
 

@@ -1,7 +1,6 @@
 // An experiment with every default written out, as results carry it: defaults change, and the same
 // file would then be another experiment.
 
-import type { PlannedRun } from "../plan/planned-run.ts";
 import { hasEffect } from "./idle.ts";
 import { SETTINGS } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
@@ -36,37 +35,6 @@ export function writtenOut(part: Raw, targets: readonly TargetKind[]): Raw {
       const settings = typeof entry === "object" ? entry : { [NAMED[group]!]: entry };
       return { [name]: value, ...settings };
     });
-  }
-  return whole;
-}
-
-/** Defaults that follow from other settings, as runs have them; undefined for those without. */
-const FOLLOWING: Readonly<Record<string, (run: PlannedRun) => unknown>> = {
-  "store.nodes": ({ store }) => store?.start && (store.nodes ?? 1),
-  "keyspace.n": ({ cluster }) => {
-    const [one, ...others] = Object.values(cluster?.replicas ?? {});
-    return others.length === 0 ? one : cluster?.replicas;
-  },
-  "consistency.level": ({ cluster }) => cluster?.read.level,
-  // Runs that end by the clock have 0 operations.
-  "workload.operations": ({ workload }) => workload.operations || undefined,
-  "workload.warmup": ({ workload, cold }) => (cold ? undefined : workload.warmupOperations),
-};
-
-/**
- * Adds defaults that follow from other settings, where they are the same in all runs. Others would
- * be one more setting in which the runs differ.
- *
- * @param part as `writtenOut` returns it
- */
-export function withFollowing(part: Raw, runs: readonly PlannedRun[]): Raw {
-  const whole: Record<string, unknown> = { ...part };
-  for (const [path, valueIn] of Object.entries(FOLLOWING)) {
-    const [group, name] = path.split(".") as [string, string];
-    const values = runs.map((run) => (hasEffect(path, run.target) ? valueIn(run) : undefined));
-    const isOne = new Set(values.map((value) => JSON.stringify(value))).size === 1;
-    if (!isOne || values[0] === undefined) continue;
-    whole[group] = (whole[group] as Raw[]).map((entry) => ({ [name]: values[0], ...entry }));
   }
   return whole;
 }

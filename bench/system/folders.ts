@@ -4,8 +4,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { shellWord } from "../../reports/text/format.ts";
-import type { CliContext } from "../cli/context.ts";
 import { leftoverDataDirs, makeFolders, removeFolders } from "./data-dir.ts";
+import type { WarningSink } from "./usage.ts";
 import { UsageError } from "./usage.ts";
 
 /** Path of a result that is given by its file or folder; throws UsageError if there is none. */
@@ -54,7 +54,7 @@ function systemError(error: unknown): NodeJS.ErrnoException {
  * Throws UsageError as `checkFolder` does.
  */
 export function checkDataFolder(
-  context: CliContext,
+  context: WarningSink,
   flag: string,
   given: string | undefined,
 ): string {
@@ -65,7 +65,7 @@ export function checkDataFolder(
 }
 
 /** Warns in one line of data that killed runs left in a folder. */
-export function warnOfLeftovers(context: CliContext, parent: string): void {
+export function warnOfLeftovers(context: WarningSink, parent: string): void {
   const left = leftoverDataDirs(parent);
   if (left.length === 0) return;
   const [what, them] =

@@ -15,6 +15,11 @@ export const Exit = {
 } as const;
 export type Exit = (typeof Exit)[keyof typeof Exit];
 
+/** Receives warnings about things that do not prevent the work. */
+export interface WarningSink {
+  warn(line: string): void;
+}
+
 /** An error in the user's input; the message is one line. */
 export class UsageError extends Error {
   constructor(message: string) {

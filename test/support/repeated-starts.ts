@@ -1,5 +1,5 @@
 // For tests of what a comparison makes of its starts: only the first start of each engine is a real
-// one, since each takes a process and a second. `test/bench/methods/choose/trials.test.ts` has real ones.
+// one, since each takes a process and a second. `test/trials.test.ts` has real ones.
 
 import { vi } from "vitest";
 import { SideBySide } from "../../bench/methods/choose/trials.ts";

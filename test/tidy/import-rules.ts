@@ -58,10 +58,10 @@ export function checkCircles(facts: readonly FileFacts[]): Problem[] {
   return circlesOf(facts, (path) => path);
 }
 
-/** The same for the folders of bench/, and the files beside them. */
+/** The same for the folders of bench/ and of bench/methods/, and the files beside them. */
 export function checkFolderCircles(facts: readonly FileFacts[]): Problem[] {
   const inBench = facts.filter(({ path }) => path.startsWith("bench/"));
-  return circlesOf(inBench, (path) => path.split("/").slice(0, 2).join("/"));
+  return circlesOf(inBench, (path) => /^bench\/(?:methods\/)?[^/]+/.exec(path)![0]);
 }
 
 /** Each circle is told once, at an import that is part of it. @param roomOf what is one thing */

@@ -71,7 +71,7 @@ export async function comparedWith(
   rows: readonly Row[],
 ): Promise<{ claims: JudgedClaim[]; agreement?: Result["agreement"] }> {
   if (earlier === undefined) return { claims: [] };
-  const { judgeAgain } = await import("../../methods/experiment/claims.ts");
+  const { judgeAgain } = await import("../../methods/claims/evaluate.ts");
   const compared = judgeAgain(earlier, rows);
   if (compared.claims.length === 0) {
     const why = "an order of speeds takes repeats, and amplification no compactions that are due";

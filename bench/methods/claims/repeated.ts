@@ -2,7 +2,7 @@
 //
 //  1. Metrics of algorithms, such as write amplification, are the same on any machine. They become
 //     claims about their values, and so does everything that was computed.
-//  2. Speeds belong to a machine. Their ratios are compared (reports/analysis/agreement.ts) for the entries
+//  2. Speeds belong to a machine. Their ratios are compared (agreement.ts) for the entries
 //     that the reports of both results rank.
 //  3. Everything else is listed with the reason why it was not compared.
 

@@ -43,6 +43,7 @@ import {
   type Suite,
   type SuiteSettings,
 } from "../../run/suite.ts";
+import type { SkippedEngine } from "../../spec/engine-list.ts";
 import { clusterLabel } from "../../stores/measured-cluster.ts";
 import { loadMeasured } from "../../stores/measured-engine.ts";
 import { DataDir } from "../../system/data-dir.ts";
@@ -73,13 +74,6 @@ export interface CompareOptions {
   readonly onState?: (state: LiveState) => void;
   /** Called once for each skipped store, before anything runs. */
   readonly onSkipped: (skipped: SkippedEngine) => void;
-}
-
-export interface SkippedEngine {
-  readonly engine: string;
-  readonly reason: string;
-  /** Whether the store is optional and not installed, which is not an error. */
-  readonly isAbsent: boolean;
 }
 
 export interface Comparison {

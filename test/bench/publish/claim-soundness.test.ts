@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { cellsOf } from "../../../bench/methods/claims/cells.ts";
+import { updateClaims } from "../../../bench/methods/claims/evaluate.ts";
 import { judgeClaims } from "../../../bench/methods/claims/judge.ts";
-import { updateClaims } from "../../../bench/methods/experiment/claims.ts";
 import { findClaimContradictions } from "../../../bench/publish/claim-soundness.ts";
 import type { JudgedClaim } from "../../../reports/model/claims.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
-import { judgeAgain } from "../../../bench/methods/experiment/claims.ts";
+import { judgeAgain } from "../../../bench/methods/claims/evaluate.ts";
 import { Site } from "../../../bench/publish/site.ts";
 import { ringbenchVersion } from "../../../bench/system/package-info.ts";
 import { addressOf, digestOf, publishedText } from "../../../reports/model/published.ts";

@@ -1,7 +1,8 @@
 // What results carry of an experiment, with its defaults.
 
 import { expect, test } from "vitest";
-import { parseExperiment, writtenExperiment } from "../../../bench/spec/experiment-file.ts";
+import { writtenExperiment } from "../../../bench/plan/written-experiment.ts";
+import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import { planned } from "../plan/plans.ts";
 
 async function writtenOf(...lines: readonly string[]) {

@@ -15,6 +15,7 @@ import {
   measureGrowth,
   SMALLER_SHARE,
 } from "../../../methods/choose/growth.ts";
+import { keptEngines } from "../../../methods/choose/kept-engines.ts";
 import {
   estimateLongestStartSeconds,
   leastMs,
@@ -34,7 +35,7 @@ import {
   type StartShape,
 } from "../../../methods/choose/trials.ts";
 import { checkCanBeCold } from "../../../run/cold.ts";
-import { keptEngines, withKeptStores } from "../../../run/kept-folder.ts";
+import { withKeptStores } from "../../../run/kept-folder.ts";
 import type { KeptStores } from "../../../run/kept-stores.ts";
 import { saveReport } from "../../../run/save-report.ts";
 import { StartedServers } from "../../../run/started-servers.ts";

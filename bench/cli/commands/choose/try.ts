@@ -1,8 +1,9 @@
-// `choose --try`: measures the profiles of one engine. `bench/methods/choose/tuning.ts` has the method.
+// `choose --try`: measures the profiles of one engine. tuning.ts has the method.
 
 import { declaredProfiles } from "../../../../engines/declarations.ts";
 import type { EngineProfile } from "../../../../engines/engine.ts";
 import { isOpen } from "../../../../reports/text/choice-sentences.ts";
+import { keptEngines } from "../../../methods/choose/kept-engines.ts";
 import { STARTS_MIN, shapeOf, startMs } from "../../../methods/choose/measure.ts";
 import { resultRows, SideBySide, type SideBySideOptions } from "../../../methods/choose/trials.ts";
 import {
@@ -12,7 +13,6 @@ import {
   tune,
 } from "../../../methods/choose/tuning.ts";
 import { chosenOf } from "../../../methods/choose/tuning-text.ts";
-import { keptEngines } from "../../../run/kept-folder.ts";
 import type { KeptStores } from "../../../run/kept-stores.ts";
 import { loadMeasured, settingsWithin } from "../../../stores/measured-engine.ts";
 import { DataDir } from "../../../system/data-dir.ts";

@@ -6,20 +6,16 @@ import { formatDuration } from "../../../../reports/text/format.ts";
 import { captureEnvironment } from "../../../doctor/environment.ts";
 import type { RunProgress } from "../../../measure/progress.ts";
 import { makeResult } from "../../../measure/result.ts";
-import {
-  type CompareOptions,
-  compareEngines,
-  type SkippedEngine,
-} from "../../../methods/engines/compare-engines.ts";
+import { type CompareOptions, compareEngines } from "../../../methods/engines/compare-engines.ts";
+import { comparisonConfig } from "../../../methods/engines/config.ts";
 import { checkCanBeCold } from "../../../run/cold.ts";
-import { comparisonConfig } from "../../../run/config.ts";
 import { forecastRuns } from "../../../run/estimate.ts";
 import { runExecutor, startExecutor, trialsOf } from "../../../run/executor.ts";
 import { dataFolder, withKeptStores } from "../../../run/kept-folder.ts";
 import type { KeptStores } from "../../../run/kept-stores.ts";
 import { StartedServers } from "../../../run/started-servers.ts";
 import { type ComparedStore, type StoreBeside, suiteRuns } from "../../../run/suite.ts";
-import { checkCores, warnOfCores } from "../../../spec/engine-list.ts";
+import { checkCores, type SkippedEngine, warnOfCores } from "../../../spec/engine-list.ts";
 import { parseTimeIn } from "../../../spec/numbers.ts";
 import type { PartSettings } from "../../../spec/table.ts";
 import { checkDataFolder, checkReportFolder } from "../../../system/folders.ts";

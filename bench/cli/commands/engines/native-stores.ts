@@ -4,8 +4,8 @@ import { findDbBenchmark } from "../../../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 import { dbBenchCacheBytes, findDbBench, findRival } from "../../../db-bench/program.ts";
 import { DbBenchStore } from "../../../db-bench/store.ts";
-import type { SkippedEngine } from "../../../methods/engines/compare-engines.ts";
 import type { StoreBeside } from "../../../run/suite.ts";
+import type { SkippedEngine } from "../../../spec/engine-list.ts";
 import { parseBytes } from "../../../spec/numbers.ts";
 import { parseList, UsageError } from "../../../system/usage.ts";
 

@@ -83,7 +83,7 @@ export function reportVerb(context: CliContext, done: (exit: Exit) => void): Com
 /** The stored text of a result does not change: only what is derived from it does. */
 async function withCurrentMethod(documents: readonly (Result | FaultResult)[]) {
   if (documents.every((each) => each.kind === "faults" || !each.claims)) return documents;
-  const { updateClaims } = await import("../../../methods/experiment/claims.ts");
+  const { updateClaims } = await import("../../../methods/claims/evaluate.ts");
   return documents.map((each) => (each.kind === "faults" ? each : updateClaims(each)));
 }
 

@@ -19,7 +19,6 @@ import { formatCommand, formatDuration } from "../../../../reports/text/format.t
 import { captureEnvironment } from "../../../doctor/environment.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { makeResult, timestampName } from "../../../measure/result.ts";
-import type { SkippedEngine } from "../../../methods/engines/compare-engines.ts";
 import {
   checkClaims,
   judgeExperiment,
@@ -31,6 +30,7 @@ import { type ExperimentPlan, planRuns } from "../../../plan/plan.ts";
 import { commandsIn, planSummary, planText } from "../../../plan/plan-text.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { collectModules, hashCode } from "../../../plan/user-modules.ts";
+import { writtenExperiment } from "../../../plan/written-experiment.ts";
 import { roomBytes } from "../../../run/capacity.ts";
 import { checkCanBeCold } from "../../../run/cold.ts";
 import { estimateMs, forecastRuns, tryRates } from "../../../run/estimate.ts";
@@ -40,12 +40,9 @@ import { Journal } from "../../../run/journal.ts";
 import { KEEP, withKeptStores } from "../../../run/kept-folder.ts";
 import { checkRepeatFolder, checkResume, type Resume, traceRows } from "../../../run/resume.ts";
 import { isDone, runExperiment } from "../../../run/run-plan.ts";
+import type { SkippedEngine } from "../../../spec/engine-list.ts";
 import { warnOfCores } from "../../../spec/engine-list.ts";
-import {
-  type Experiment,
-  experimentJsonSchema,
-  writtenExperiment,
-} from "../../../spec/experiment-file.ts";
+import { type Experiment, experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
   engineAbilities,
   inFile,

@@ -2,7 +2,7 @@
 // under three minutes, and writes a report.
 //
 //  1. The preset `first-look` names the engines, workloads and quorums.
-//  2. The engines are measured side by side (bench/methods/choose/trials.ts), on data larger than their
+//  2. The engines are measured side by side (choose/trials.ts), on data larger than their
 //     caches. In each start an engine runs all workloads, one after the other.
 //  3. Every R and W of a cluster is measured in virtual time.
 
@@ -19,6 +19,7 @@ import { captureEnvironment } from "../../../doctor/environment.ts";
 import { makeResult, type ResultFacts, timestampName } from "../../../measure/result.ts";
 import { choiceOf, isClear } from "../../../methods/choose/choice.ts";
 import { choicesText } from "../../../methods/choose/choice-text.ts";
+import { workloadConfig } from "../../../methods/choose/config.ts";
 import {
   estimateLongestStartSeconds,
   measure,
@@ -37,7 +38,7 @@ import { type ExperimentRun, planRuns } from "../../../plan/plan.ts";
 import { factorsText } from "../../../plan/plan-text.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { checkCanBeCold } from "../../../run/cold.ts";
-import { compressionConfig, inCommon, workloadConfig } from "../../../run/config.ts";
+import { compressionConfig, inCommon } from "../../../run/config.ts";
 import { saveReport } from "../../../run/save-report.ts";
 import { combineFlags } from "../../../spec/combine-lists.ts";
 import { parseEngines, warnOfCores } from "../../../spec/engine-list.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { claimsExit, claimsTable } from "../../../../bench/cli/terminal/claims-text.ts";
+import { judgeAgain } from "../../../../bench/methods/claims/evaluate.ts";
 import { findAgreement } from "../../../../bench/methods/claims/repeated.ts";
-import { judgeAgain } from "../../../../bench/methods/experiment/claims.ts";
 import { checkAgreement } from "../../../../bench/publish/agreement-soundness.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";

@@ -1,9 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  checkClaims,
-  judgeAgain,
-  judgeExperiment,
-} from "../../../../bench/methods/experiment/claims.ts";
+import { judgeAgain } from "../../../../bench/methods/claims/evaluate.ts";
+import { checkClaims, judgeExperiment } from "../../../../bench/methods/experiment/claims.ts";
 import { parseExperiment } from "../../../../bench/spec/experiment-file.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";

@@ -2,9 +2,9 @@
 
 import type { Loop, Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import { toldFaults } from "../targets/command-faults.ts";
-import { rowNames } from "../targets/row-names.ts";
-import { withSettings } from "../targets/run-target.ts";
+import { toldFaults } from "./command-faults.ts";
+import { rowNames } from "./row-names.ts";
+import { withSettings } from "./run-target.ts";
 
 export function emptyRow(run: PlannedRun): Row {
   const { workload, clients, offer, faults, engine, engineSettings } = run;

@@ -1,0 +1,33 @@
+// Assigns kept stores (`--keep DIR`) to the engines of a choice.
+
+import type { KeptStores } from "../../run/kept-stores.ts";
+import type { WarningSink } from "../../system/usage.ts";
+import type { ComparedEngine, ComparedWorkload, SideBySideOptions } from "./trials.ts";
+
+interface Question {
+  readonly engines: readonly ComparedEngine[];
+  readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "load" | "seed">;
+  readonly workload: ComparedWorkload;
+}
+
+/** Gives each engine the folder of its records. */
+export async function keptEngines(
+  context: WarningSink,
+  stores: KeptStores | undefined,
+  { engines, run, workload }: Question,
+): Promise<readonly ComparedEngine[]> {
+  if (stores === undefined) return engines;
+  const kept: ComparedEngine[] = [];
+  for (const each of engines) {
+    const { engine, settings: engineSettings, server } = each;
+    if (server !== undefined) {
+      kept.push(each);
+      continue;
+    }
+    const measured = { ...workload, operations: 0, warmupOperations: 0 };
+    const filling = { ...run, ...run.load, engine, engineSettings, workload: measured };
+    const store = await stores.take(filling, { seed: run.seed, tell: context.warn });
+    kept.push({ ...each, kept: store });
+  }
+  return kept;
+}

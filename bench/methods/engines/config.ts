@@ -1,0 +1,56 @@
+// The `config` of a result of `engines`: all settings with their defaults.
+
+import { measureCompression } from "../../../workloads/compression.ts";
+import { clusterConfig, compressionConfig, inCommon, oneOrAll } from "../../run/config.ts";
+import { type ComparedStore, exampleOf, planSuite, type SuiteSettings } from "../../run/suite.ts";
+import type { PartSettings } from "../../spec/table.ts";
+import type { CompareOptions } from "./compare-engines.ts";
+
+const DEFAULT_WARMUP = "5 % of the operations, at most 20000";
+
+interface Compared extends Pick<CompareOptions, "suite" | "asked"> {
+  readonly part: PartSettings;
+}
+
+/** @param stores those that took part. */
+export function comparisonConfig(
+  { suite, asked, part }: Compared,
+  stores: readonly ComparedStore[],
+): Record<string, unknown> {
+  const [settings] = asked as readonly [SuiteSettings];
+  const sample = exampleOf(settings, planSuite(suite, settings, 1).runs[0]!);
+  const { benchmarks, workload } = settings;
+  // A trace defines its own records, whatever the flags say.
+  const own = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
+  const { warmup } = part.workload[0]!;
+  const engineSettings = part.engine.flatMap(({ name, own }) => {
+    const lists = Object.entries(own).map(([setting, values]) => [setting, oneOrAll(values)]);
+    return lists.length === 0 ? [] : [[name, Object.fromEntries(lists)]];
+  });
+  return {
+    suite: suite.name,
+    engines: part.engine.map(({ name }) => name),
+    repeat: part.repeat,
+    ...inCommon(asked.map(configOf)),
+    ...(workload.trace !== undefined && benchmarks.length === 1 && own),
+    warmupOperations: settings.cold
+      ? "none: the store is cold"
+      : `${warmup?.join(", ") ?? DEFAULT_WARMUP}: ${suite.warmupScope}`,
+    engineSettings: Object.fromEntries(engineSettings),
+    ...clusterConfig(stores),
+    compression: compressionConfig(measureCompression(sample)),
+  };
+}
+
+/** What rows have, or the configuration under another name. */
+const ELSEWHERE: ReadonlySet<string> = new Set([
+  ...["target", "engine", "engineSettings", "cluster", "store", "cores", "factors", "faults"],
+  ...["name", "warmupOperations", "conditions"],
+]);
+
+function configOf({ workload, offer, ...settings }: SuiteSettings): Record<string, unknown> {
+  const { seconds: maxSeconds = "none", properties, ...sizes } = workload;
+  const named = Object.keys(properties).length === 0 ? {} : { properties };
+  const all = { ...sizes, ...settings, ...named, maxSeconds, loop: offer };
+  return Object.fromEntries(Object.entries(all).filter(([name]) => !ELSEWHERE.has(name)));
+}

@@ -1,0 +1,59 @@
+// The experiment that a result records, including the defaults that only its plan determines.
+
+import type { Experiment } from "../spec/experiment-file.ts";
+import { hasEffect } from "../spec/idle.ts";
+import type { PlannedRun } from "./planned-run.ts";
+
+type Raw = Readonly<Record<string, unknown>>;
+
+type RunOfPart = PlannedRun & { readonly factors: Readonly<Record<string, unknown>> };
+
+/** The experiment as a file with its defaults, for results: `run` takes it again. */
+export function writtenExperiment(
+  { title, seed, gate, claims, parts }: Experiment,
+  runs: readonly RunOfPart[],
+): Raw {
+  const named = parts.map(({ name, written }) => {
+    const its = runs.filter(({ factors }) => factors.part === name);
+    return [name, withFollowing(written, its)] as const;
+  });
+  const isWhole = named.length === 1 && named[0]![0] === undefined;
+  return {
+    ...(title !== undefined && { title }),
+    seed,
+    ...(gate && { gate }),
+    ...(claims && { claims: claims.map(({ given }) => given) }),
+    ...(isWhole ? named[0]![1] : { parts: Object.fromEntries(named) }),
+  };
+}
+
+/** Defaults that follow from other settings, as runs have them; undefined for those without. */
+const FOLLOWING: Readonly<Record<string, (run: PlannedRun) => unknown>> = {
+  "store.nodes": ({ store }) => store?.start && (store.nodes ?? 1),
+  "keyspace.n": ({ cluster }) => {
+    const [one, ...others] = Object.values(cluster?.replicas ?? {});
+    return others.length === 0 ? one : cluster?.replicas;
+  },
+  "consistency.level": ({ cluster }) => cluster?.read.level,
+  // Runs that end by the clock have 0 operations.
+  "workload.operations": ({ workload }) => workload.operations || undefined,
+  "workload.warmup": ({ workload, cold }) => (cold ? undefined : workload.warmupOperations),
+};
+
+/**
+ * Adds defaults that follow from other settings, where they are the same in all runs. Others would
+ * be one more setting in which the runs differ.
+ *
+ * @param part as `writtenOut` returns it
+ */
+function withFollowing(part: Raw, runs: readonly PlannedRun[]): Raw {
+  const whole: Record<string, unknown> = { ...part };
+  for (const [path, valueIn] of Object.entries(FOLLOWING)) {
+    const [group, name] = path.split(".") as [string, string];
+    const values = runs.map((run) => (hasEffect(path, run.target) ? valueIn(run) : undefined));
+    const isOne = new Set(values.map((value) => JSON.stringify(value))).size === 1;
+    if (!isOne || values[0] === undefined) continue;
+    whole[group] = (whole[group] as Raw[]).map((entry) => ({ [name]: values[0], ...entry }));
+  }
+  return whole;
+}
