@@ -79,6 +79,8 @@ export interface RunObserver {
    * row, since it may belong to several.
    */
   readonly onKept?: (account: StoreAccount) => void;
+  /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
+  readonly onOutput?: ((stream: "stdout" | "stderr", text: string) => void) | undefined;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
 }

@@ -96,6 +96,12 @@ export function canLimitMemory(found = ownVersion()): boolean {
   return found !== undefined;
 }
 
+/** Throws UsageError, with a fix that suits a program, unless this process may create groups. */
+export function checkCanLimitMemory(): void {
+  if (canLimitMemory()) return;
+  throw new UsageError(hasControlGroups() ? NO_DELEGATION : NO_CONTROL_GROUPS);
+}
+
 let made = 0;
 
 export class MemoryGroup {
@@ -198,6 +204,11 @@ export function explainNoLimit(): string {
 const NO_CONTROL_GROUPS =
   "--memory needs the control groups of Linux, and this system has none; " +
   "leave --memory out (`memory` in an experiment), or measure on Linux (docs/platforms.md)";
+
+const NO_DELEGATION =
+  "a memory limit needs a control group, and this process may not create one: " +
+  "leave `memory` out, or run the experiment with `ringbench run`, which can ask systemd for one " +
+  "(docs/platforms.md)";
 
 const NO_PERMISSION =
   "a limit of memory needs a control group, and this process may not make one: run it as root, " +

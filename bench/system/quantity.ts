@@ -106,3 +106,8 @@ export function parseQuantity(text: string, units: Units): number {
   if (unit === undefined) return Number.NaN;
   return Number(`${sign}${digits!.replaceAll("_", "")}${exponent}`) * unit;
 }
+
+/** Formats a size as a flag takes it, rounded down: 300MB. */
+export function megabytes(bytes: number): string {
+  return `${Math.floor(bytes / 2 ** 20)}MB`;
+}

@@ -37,18 +37,20 @@ import {
 import { checkCanBeCold } from "../../../run/cold.ts";
 import { withKeptStores } from "../../../run/kept-folder.ts";
 import type { KeptStores } from "../../../run/kept-stores.ts";
+import { checkLimit } from "../../../run/memory-limits.ts";
 import { saveReport } from "../../../run/save-report.ts";
 import { StartedServers } from "../../../run/started-servers.ts";
 import { warnOfCores } from "../../../spec/engine-list.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkReportFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
+import { megabytes } from "../../../system/quantity.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { repeatable } from "../../flags/repeatable.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
-import { allowLimits, checkLimit } from "../../memory-limits.ts";
+import { allowLimits } from "../../memory-limits.ts";
 import { sayClaims } from "../../terminal/claims-text.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import {
@@ -68,7 +70,7 @@ import {
   questionsOf,
   standardFlags,
 } from "./flags.ts";
-import { checkDisk, megabytes, withinDisk } from "./limits.ts";
+import { checkDisk, withinDisk } from "./limits.ts";
 import { clearServers, reachServers } from "./servers.ts";
 import { saveSettings } from "./settings.ts";
 import {

@@ -7,6 +7,7 @@ import type { Wish } from "../../../methods/choose/requirements.ts";
 import type { ComparedWorkload } from "../../../methods/choose/trials.ts";
 import { DISK_COPIES, existingFolder, freeDiskBytes } from "../../../run/capacity.ts";
 import { hasControlGroups } from "../../../system/memory-group.ts";
+import { megabytes } from "../../../system/quantity.ts";
 import { UsageError } from "../../../system/usage.ts";
 
 /** Memory of an engine, and the part of it that is for its caches. */
@@ -101,8 +102,4 @@ function whyNotScaled({ bounds, workload, servers, wishes }: Sized): string | un
   if (servers.length > 0) return "cannot shrink the memory of a database: leave --store out";
   const sized = wishes.find(({ growsWithData }) => growsWithData);
   return sized && `cannot judge "${sized.text}" by a smaller store: leave that out of --need`;
-}
-
-export function megabytes(bytes: number): string {
-  return `${Math.floor(bytes / 2 ** 20)}MB`;
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { checkLimit, checkLimits } from "../../../bench/cli/memory-limits.ts";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
+import { checkLimit, checkLimits } from "../../../bench/run/memory-limits.ts";
 import { sharedWorkloadOf } from "../../../bench/targets/run-target.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { clusterOf, runOf } from "../run/runs.ts";

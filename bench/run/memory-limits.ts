@@ -1,0 +1,84 @@
+// Refuses, before anything is measured, a memory limit that is less than an engine needs to open.
+
+import os from "node:os";
+import { SILENT } from "../measure/progress.ts";
+import type { PlannedRun } from "../plan/planned-run.ts";
+import { megabytes } from "../system/quantity.ts";
+import { UsageError } from "../system/usage.ts";
+import type { ExecuteRun } from "./execute-run.ts";
+
+const RECORDS_TRIED = 100_000;
+const TRIED_SECONDS = 0.2;
+
+/** Rejects with UsageError for a limit under which an engine could not open. */
+export async function checkLimits(
+  runs: readonly Omit<PlannedRun, "index" | "repeat">[],
+  execute: ExecuteRun,
+): Promise<void> {
+  const spareBytes = (run: (typeof runs)[number]) =>
+    (run.memoryBytes ?? Number.POSITIVE_INFINITY) - run.cacheBytes;
+  const engines = runs.filter(({ target }) => target === "engine");
+  const [tightest] = engines.toSorted((a, b) => spareBytes(a) - spareBytes(b));
+  if (tightest?.memoryBytes === undefined) return;
+  const { memoryBytes, cold: _, finds: __, isLoad: ___, workload, ...run } = tightest;
+  const { valueBytes } = workload;
+  const records = Math.min(workload.records, RECORDS_TRIED);
+  const { costs } = await execute(
+    {
+      ...run,
+      engine: "null",
+      engineSettings: {},
+      durability: "memory",
+      index: 0,
+      repeat: 1,
+      workload: {
+        name: "workloadc",
+        records,
+        valueBytes,
+        properties: {},
+        operations: 0,
+        warmupOperations: 0,
+        seconds: TRIED_SECONDS,
+      },
+    },
+    { signal: new AbortController().signal, progress: SILENT },
+  );
+  const harnessBytes = costs?.peakAnonymousBytes ?? 0;
+  const { cacheBytes } = run;
+  checkLimit({ memoryBytes, cacheBytes, isCacheShare: false, harnessBytes, engines: 1 });
+}
+
+interface Limit {
+  readonly memoryBytes: number;
+  readonly cacheBytes: number;
+  /** Whether the size of the cache follows from that of the memory. */
+  readonly isCacheShare: boolean;
+  /** Memory of the program that measures, without an engine. */
+  readonly harnessBytes: number;
+  readonly engines: number;
+}
+
+/** Part of the memory that is for the cache, unless the user says otherwise. */
+export const CACHE_SHARE = 1 / 4;
+/** Allows for what an engine allocates beyond the harness and its cache, as a factor. */
+const HEADROOM = 1.25;
+
+/** Throws UsageError with the limit that would do. */
+export function checkLimit(limit: Limit): void {
+  const { memoryBytes, cacheBytes, isCacheShare, harnessBytes, engines } = limit;
+  const own = HEADROOM * harnessBytes;
+  if (memoryBytes < own + cacheBytes) {
+    const enough = isCacheShare ? own / (1 - CACHE_SHARE) : own + cacheBytes;
+    throw new UsageError(
+      `--memory ${megabytes(memoryBytes)} is less than an engine needs to open: ` +
+        `--memory ${megabytes(enough + 2 ** 20)} would do`,
+    );
+  }
+  const allBytes = memoryBytes * engines;
+  if (allBytes <= os.totalmem()) return;
+  const fits = megabytes(os.totalmem() / engines);
+  throw new UsageError(
+    `--memory: ${engines} engines need ${megabytes(allBytes)} at once, and this machine has ` +
+      `${megabytes(os.totalmem())}: --memory ${fits} would do`,
+  );
+}
