@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 
-const pairSchema = z.object({
+export const pairSchema = z.object({
   faster: z.string(),
   slower: z.string(),
   /** How many times faster. */
@@ -12,7 +12,7 @@ const pairSchema = z.object({
 });
 
 /** What would probably decide a question that is inconclusive. */
-const neededSchema = z.object({
+export const neededSchema = z.object({
   /** Starts of each engine; 100 stands for that many or more. */
   startsNeeded: z.int().positive().optional(),
   /** The value of `--seconds` that gives these starts, if it is known. */
@@ -43,7 +43,7 @@ const judgedWishSchema = z.object({
   ...neededSchema.shape,
 });
 
-const rowSchema = z.object({
+export const choiceRowSchema = z.object({
   engine: z.string(),
   /** Where another database runs. Only its answers are measured, so many figures are absent. */
   address: z.string().optional(),
@@ -102,7 +102,7 @@ const growthSchema = z.object({
     z.object({
       engine: z.string(),
       /** What each GiB of data adds to these figures. */
-      perGiB: rowSchema.pick({ peakMemoryBytes: true, diskBytes: true, reopenMs: true }),
+      perGiB: choiceRowSchema.pick({ peakMemoryBytes: true, diskBytes: true, reopenMs: true }),
       /**
        * Where these slopes are with 95 % confidence, by the spread between starts. Growth is not
        * measurable unless the lower end is above 0. Absent in results of earlier releases.
@@ -120,7 +120,7 @@ const sizesSchema = z.object({
   cacheBytes: z.number().nonnegative(),
 });
 
-const scaleSchema = z.object({ asked: sizesSchema, measured: sizesSchema });
+export const scaleSchema = z.object({ asked: sizesSchema, measured: sizesSchema });
 
 export const choiceSchema = z.object({
   answer: z.object({
@@ -129,7 +129,7 @@ export const choiceSchema = z.object({
     text: z.string(),
   }),
   /** One for each engine, the fastest first. */
-  rows: z.array(rowSchema),
+  rows: z.array(choiceRowSchema),
   /** Pairs whose order is known. */
   pairs: z.array(pairSchema),
   /** Pairs whose difference is too small to count. */
@@ -141,7 +141,7 @@ export const choiceSchema = z.object({
   /** The version of the method that ordered the pairs; absent for 1. */
   method: z.int().positive().optional(),
   /** What the program that measures needs by itself, with the engine `null`. */
-  harness: rowSchema.optional(),
+  harness: choiceRowSchema.optional(),
   /** Number of times that each engine was started. */
   starts: z.int().nonnegative(),
   /** Compressed size / original size of the values, 0 to 1; absent for YCSB's own values. */
@@ -157,7 +157,7 @@ export const choiceSchema = z.object({
 export type OrderedPair = z.infer<typeof pairSchema>;
 export type InconclusivePair = z.infer<typeof inconclusiveSchema>;
 export type StartsNeeded = z.infer<typeof neededSchema>;
-export type ChoiceRow = z.infer<typeof rowSchema>;
+export type ChoiceRow = z.infer<typeof choiceRowSchema>;
 export type JudgedWish = z.infer<typeof judgedWishSchema>;
 export type CurvePoint = z.infer<typeof pointSchema>;
 export type Growth = z.infer<typeof growthSchema>;

@@ -21,6 +21,9 @@ import {
   ReportError,
 } from "./document.ts";
 
+/** The settings that were varied, by name, with their values. */
+export const factorsSchema = z.record(z.string(), z.union([z.string(), z.number()]));
+
 const latencySchema = z.object({
   mean: z.number(),
   p50: z.number(),
@@ -238,7 +241,7 @@ const rowSchema = z.object({
    */
   target: z.string().optional(),
   /** Values that an experiment varies, by name; repeats have the same. */
-  factors: z.record(z.string(), z.union([z.string(), z.number()])).optional(),
+  factors: factorsSchema.optional(),
   /** What was computed instead of measured, by name. All other figures of such a row are 0. */
   figures: z.record(z.string(), z.number()).optional(),
   /** What an experiment sets of the workload, by YCSB's names. */

@@ -1,11 +1,11 @@
 // Summarizes the measurements for each N, R and W, and recommends the cheapest choice that meets
 // the user's requirements.
 
-import { z } from "zod";
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
-import { costsSchema, type Row, type Staleness } from "../../../reports/model/result.ts";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
 import { CENTRE } from "../../measure/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -17,87 +17,6 @@ import {
   lossesSurvived,
   replicasWaitedFor,
 } from "../../stores/measured-cluster.ts";
-
-const interval = z.tuple([z.number(), z.number()]);
-const waits = z.object({
-  ...{ p50: z.number(), p99: z.number(), p999: z.number() },
-  /** The 95 % confidence interval of the 99th percentile. */
-  p99Interval: interval.optional(),
-});
-/** How long stale reads were behind: from the first write that one missed to its own start. */
-const ages = z.object({ p50: z.number(), p99: z.number(), max: z.number() });
-const losses = z.object({ nodes: z.int(), centres: z.int() });
-
-export const quorumRowSchema = z.object({
-  /** Number of replicas per key, over all data centres. */
-  n: z.int(),
-  /** Replicas that a read waits for, also if a level is given; below, the same for a write. */
-  r: z.int(),
-  w: z.int(),
-  /** The level of both reads and writes; null if they were given as counts, or differ. */
-  level: z.string().nullable(),
-  /** Present for levels. */
-  readLevel: z.string().optional(),
-  writeLevel: z.string().optional(),
-  sloppy: z.boolean(),
-  faults: z.array(z.string()),
-  fanout: z.string(),
-  opsPerSec: z.number(),
-  readLatencyNs: waits,
-  writeLatencyNs: waits,
-  /** Share of reads that missed a write acknowledged before they began, 0 to 1. */
-  staleReadFraction: z.number(),
-  /** The 95 % confidence interval of that share. */
-  staleReadInterval: interval,
-  /** Absent without stale reads. */
-  staleForMs: ages.optional(),
-  /**
-   * Whether every read must see all writes that were acknowledged before it, whichever replicas
-   * answer. If not, its share of stale reads is merely what was seen.
-   */
-  promisesFresh: z.boolean().optional(),
-  /** Stale reads of the same setting while nodes or data centres were cut off from the others. */
-  withLoss: z
-    .object({
-      of: z.array(z.string()),
-      staleReadFraction: z.number(),
-      staleReadInterval: interval,
-      staleForMs: ages.optional(),
-    })
-    .optional(),
-  /** Stale reads by data centre of the reader; absent with a single centre. */
-  centres: z
-    .record(
-      z.string(),
-      z.object({
-        clients: z.int(),
-        reads: z.int(),
-        staleReads: z.int(),
-        /** Share, 0 to 1. */
-        staleReadFraction: z.number(),
-      }),
-    )
-    .optional(),
-  /** Replicas, or whole data centres, whose loss still allows requests; present for levels. */
-  survives: losses.optional(),
-  readsSurvive: losses.optional(),
-  writesSurvive: losses.optional(),
-  /** Replicas, or data centres, that can be destroyed without losing an acknowledged write. */
-  durableAgainst: losses.optional(),
-  /** A second run that was slowed down to span many round trips; its staleness counts if worse. */
-  pacedRun: z.object({ clients: z.int(), thinkMs: z.number(), elapsedMs: z.number() }).optional(),
-  /** Present if the prediction is well outside the interval of the measured share. */
-  farFromPrediction: z.literal(true).optional(),
-  /** PBS's prediction from the latencies and gaps of the run; null if the model does not apply. */
-  predictedStaleFraction: z.number().nullable(),
-  lostUpdates: z.int(),
-  /** Share of the time in which requests were answered, 0 to 1. */
-  availability: z.number(),
-  /** The costs of the run have the fields of a result; virtual time has none. */
-  costs: costsSchema.optional(),
-});
-
-export type QuorumRow = z.infer<typeof quorumRowSchema>;
 
 const VOTES = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
 
@@ -195,7 +114,7 @@ function centresOf({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
 }
 
 /** Latencies over all operations of a kind; response times in open loop. */
-function waitsOf(row: Row, isMeant: (operation: string) => boolean): z.infer<typeof waits> {
+function waitsOf(row: Row, isMeant: (operation: string) => boolean): QuorumRow["readLatencyNs"] {
   const all = new Histogram();
   for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
     const text = responseHistogram ?? serviceHistogram;

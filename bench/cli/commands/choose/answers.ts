@@ -3,6 +3,7 @@
 import type { EngineProfile } from "../../../../engines/engine.ts";
 import { findMissedReads } from "../../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../../reports/model/choice.ts";
+import type { ChooseDocument } from "../../../../reports/model/choose.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { scaleText } from "../../../../reports/text/choice-growth.ts";
 import {
@@ -89,7 +90,8 @@ export function documentOf(answers: readonly Answered[]): string {
     return { factors: each.asked.factors, config: configOf(each.asked), ...bodyOf(each) };
   });
   const [first] = answers;
-  return `${JSON.stringify(nameOf(first!.asked) === "" ? bodyOf(first!) : { answers: all })}\n`;
+  const document: ChooseDocument = nameOf(first!.asked) === "" ? bodyOf(first!) : { answers: all };
+  return `${JSON.stringify(document)}\n`;
 }
 
 /** A report tells answers apart by their workloads, which are named by the questions. */

@@ -3,6 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
+import type { TuningDocument } from "../../../../reports/model/choose.ts";
 import { scaleText } from "../../../../reports/text/choice-growth.ts";
 import { describeCompression } from "../../../../reports/text/choice-sentences.ts";
 import { formatCommand, shellWord } from "../../../../reports/text/format.ts";
@@ -66,7 +67,7 @@ export function howToTake(answered: Answered): string[] {
 }
 
 /** For programs. `settings` are those to take; `gain` is that of the best other settings. */
-export function tuningDocument(answered: Answered) {
+export function tuningDocument(answered: Answered): TuningDocument {
   const { asked, file } = answered;
   const tuning = answered.tuning!;
   const { verdict, tried, proof } = tuning;

@@ -2,6 +2,7 @@
 // what was merely seen, and which losses it survives.
 
 import { DEFAULT_MARGIN } from "../../../../reports/analysis/compare.ts";
+import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import { formatDuration, formatNames, formatNanoseconds } from "../../../../reports/text/format.ts";
 import { listQuorumWarnings } from "../../../../reports/text/quorum-warnings.ts";
@@ -14,7 +15,6 @@ import {
   type JudgedQuorum,
   limitNs,
   namesLoss,
-  type QuorumRow,
   type QuorumWishes,
   quorumRowOf,
   type Shortfall,

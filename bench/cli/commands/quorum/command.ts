@@ -11,6 +11,7 @@ import type { Command } from "commander";
 import { z } from "zod";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import { predictionSchema, quorumSchema } from "../../../../reports/model/quorum.ts";
 import { captureEnvironment } from "../../../doctor/environment.ts";
 import { makeResult } from "../../../measure/result.ts";
 import { isUndecided } from "../../../methods/quorum/advice.ts";
@@ -41,12 +42,11 @@ import {
   answersText,
   answerText,
   documentOf,
-  documentSchema,
   hasWishes,
   nameOf,
   reportOf,
 } from "./output.ts";
-import { prediction, predictionSchema } from "./predict.ts";
+import { prediction } from "./predict.ts";
 import { QuorumSurvey, surveyDurableLevels, surveyLevels, usualPairs } from "./survey.ts";
 
 export function quorumVerb(context: CliContext, done: (exit: Exit) => void): Command {
@@ -60,7 +60,7 @@ export function quorumVerb(context: CliContext, done: (exit: Exit) => void): Com
       given.map((option) => option.name()),
     );
     if (flags.schema === true) {
-      const schema = z.toJSONSchema(isPredicted ? predictionSchema : documentSchema, {
+      const schema = z.toJSONSchema(isPredicted ? predictionSchema : quorumSchema, {
         io: "input",
       });
       const title = `What ringbench quorum${isPredicted ? " --predict predicts" : " measures"}`;

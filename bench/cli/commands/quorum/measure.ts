@@ -1,6 +1,7 @@
 // Measures the settings of a sweep for `quorum` and `start`, and prints them as a table.
 
 import os from "node:os";
+import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import {
   alignCells,
@@ -11,7 +12,7 @@ import {
 } from "../../../../reports/text/format.ts";
 import type { RunProgress } from "../../../measure/progress.ts";
 import { InvalidRowError } from "../../../measure/result.ts";
-import type { Advice, QuorumRow } from "../../../methods/quorum/advice.ts";
+import type { Advice } from "../../../methods/quorum/advice.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { checkCanBeCold } from "../../../run/cold.ts";
 import { runExecutor } from "../../../run/executor.ts";

@@ -1,7 +1,12 @@
 // What `quorum` gives back: one answer, or one for each combination of the values that were listed.
 
-import { z } from "zod";
-import { answerSchema, type Row } from "../../../../reports/model/result.ts";
+import type {
+  AdvisedQuorum,
+  QuorumDocument,
+  QuorumRow,
+  QuorumSweep,
+} from "../../../../reports/model/quorum.ts";
+import type { Row } from "../../../../reports/model/result.ts";
 import { alignCells } from "../../../../reports/text/format.ts";
 import type { ResultFacts } from "../../../measure/result.ts";
 import {
@@ -10,9 +15,7 @@ import {
   adviseDurable,
   isDurable,
   namesLoss,
-  type QuorumRow,
   type QuorumWishes,
-  quorumRowSchema,
 } from "../../../methods/quorum/advice.ts";
 import { factorsText } from "../../../plan/plan-text.ts";
 import { inCommon } from "../../../run/config.ts";
@@ -21,54 +24,6 @@ import { answerOf, listWarnings, quorumName, shortfallText } from "./answer.ts";
 import type { Question, SweepFlags } from "./flags.ts";
 import { partialQuorumText, QUORUM_HINT, quorumText } from "./measure.ts";
 import type { QuorumSurvey } from "./survey.ts";
-
-/** A quorum, with the level of both or, where they differ, with those of reads and writes. */
-const adviceSchema = z.object({
-  r: z.int(),
-  w: z.int(),
-  level: z.string().optional(),
-  readLevel: z.string().optional(),
-  writeLevel: z.string().optional(),
-});
-
-const sweepSchema = z.object({
-  schemaVersion: z.literal(1),
-  target: z.string(),
-  /** Latency model or file; null in real time. */
-  latency: z.string().nullable(),
-  workload: z.string(),
-  seed: z.int(),
-  /** Whether rows are missing or incomplete because of an interrupt or a failure. */
-  partial: z.boolean(),
-  /** One row for each 1 <= R, W <= N, by R and then W; or for each pair of levels tried. */
-  rows: z.array(quorumRowSchema),
-  /** The cheapest quorum that meets the requirements; null without one, or without requirements. */
-  advice: adviceSchema.nullable(),
-  /** The setting that misses the wishes by least, and how; only where none meets them. */
-  nearest: adviceSchema.extend({ misses: z.array(z.string()) }).optional(),
-  /** With `--survive` and an advice: whether its acknowledged writes survive each loss. */
-  durable: z.boolean().optional(),
-  /** With `--survive`: the cheapest quorum that meets the requirements and `--durable`, or null. */
-  durableAdvice: adviceSchema.nullable().optional(),
-  /** Reasons to doubt the measurement, in sentences; absent without any. */
-  warnings: z.array(z.string()).optional(),
-  /** The advice in sentences; absent without requirements. */
-  answer: answerSchema.optional(),
-  /** With `--dc`: nodes by data centre, one-way latency between two of them, impossible levels. */
-  centres: z.record(z.string(), z.int()).optional(),
-  wanMs: z.number().optional(),
-  leftOut: z.array(z.string()).optional(),
-});
-
-/** One for each combination of the values that were listed, with those that differ. */
-const answersSchema = z.object({
-  answers: z.array(
-    sweepSchema.extend({ factors: z.record(z.string(), z.union([z.string(), z.number()])) }),
-  ),
-});
-
-/** The document of `quorum --json`, a public format: only additions are allowed. */
-export const documentSchema = z.union([sweepSchema, answersSchema]);
 
 export interface Answered {
   readonly question: Question;
@@ -143,7 +98,7 @@ export function documentOf(answers: readonly Answered[]): string {
   const all = answers.map(({ question, partial, survey, leftOut, warnings, advice, answer }) => {
     const { flags, run, cluster, wishes, factors } = question;
     const { target, workload, dc } = flags;
-    const document: z.input<typeof sweepSchema> = {
+    const document: QuorumSweep = {
       ...{ schemaVersion: 1, target, latency: cluster.latency ?? null, workload, seed: run.seed },
       ...{ rows: survey.figures(), partial },
       ...(advice && hasWishes(question) ? choiceOf(advice, wishes) : { advice: null }),
@@ -158,7 +113,8 @@ export function documentOf(answers: readonly Answered[]): string {
   });
   const [{ factors, ...first }] = all as [(typeof all)[0]];
   const isAlone = Object.keys(factors).length === 0;
-  return `${JSON.stringify(isAlone ? first : { answers: all })}\n`;
+  const document: QuorumDocument = isAlone ? first : { answers: all };
+  return `${JSON.stringify(document)}\n`;
 }
 
 /** @param flags as they were given, with all values */
@@ -207,7 +163,7 @@ function answerToAll(answers: readonly Answered[]): ResultFacts["answer"] {
 function choiceOf(
   { best, nearest }: Advice,
   wishes: QuorumWishes,
-): Pick<z.input<typeof sweepSchema>, "advice" | "nearest"> {
+): Pick<QuorumSweep, "advice" | "nearest"> {
   if (best !== undefined) return { advice: adviceOf(best) };
   if (nearest === undefined) return { advice: null };
   const misses = nearest.shortfalls.map((each) => shortfallText(each, wishes));
@@ -217,7 +173,7 @@ function choiceOf(
 function summarizeDurability(
   { best, judged }: Advice,
   required: QuorumWishes,
-): Pick<z.input<typeof sweepSchema>, "durable" | "durableAdvice"> {
+): Pick<QuorumSweep, "durable" | "durableAdvice"> {
   const rows = judged.map(({ row }) => row);
   const cheapest = adviseDurable(rows, required).best;
   return {
@@ -226,7 +182,7 @@ function summarizeDurability(
   };
 }
 
-function adviceOf({ r, w, level, readLevel, writeLevel }: QuorumRow): z.infer<typeof adviceSchema> {
+function adviceOf({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
   if (level !== null) return { r, w, level };
   return readLevel === undefined ? { r, w } : { r, w, readLevel, writeLevel };
 }

@@ -1,6 +1,6 @@
 // `ringbench quorum --predict`: predicts latency and staleness for N, R and W from a model.
 
-import { z } from "zod";
+import type { QuorumPrediction } from "../../../../reports/model/quorum.ts";
 import { alignCells, formatCount } from "../../../../reports/text/format.ts";
 import { modelOf } from "../../../spec/latency-model.ts";
 import { parseCount } from "../../../spec/numbers.ts";
@@ -23,29 +23,6 @@ export interface PredictFlags {
   readonly seed: number;
   readonly json?: true;
 }
-
-/** The document of `--predict --json`, a public format: only additions are allowed. */
-export const predictionSchema = z.object({
-  schemaVersion: z.literal(1),
-  /** Name of a model or file, as given by the user. */
-  latency: z.string(),
-  description: z.string(),
-  seed: z.int(),
-  samples: z.int(),
-  rows: z.array(
-    z.object({
-      n: z.int(),
-      r: z.int(),
-      w: z.int(),
-      readP999Ms: z.number(),
-      writeP999Ms: z.number(),
-      pConsistentAtZero: z.number(),
-      t999Ms: z.number(),
-      /** For each k, P(a read sees one of the last k versions) if writes stay in their quorum. */
-      withinVersions: z.record(z.string(), z.number()),
-    }),
-  ),
-});
 
 export function prediction(context: CliContext, flags: PredictFlags): string {
   const replicas = parseCount("--n", flags.n, { min: 1, max: REPLICAS_MAX });
@@ -71,7 +48,7 @@ export function prediction(context: CliContext, flags: PredictFlags): string {
   } finally {
     status.clear();
   }
-  const document: z.input<typeof predictionSchema> = {
+  const document: QuorumPrediction = {
     schemaVersion: 1,
     latency: flags.latency,
     description: model.description,
@@ -104,7 +81,7 @@ k: how likely a read sees one of the last k versions, in percent, however soon i
    though nothing spreads beyond the W that acknowledged.
 `;
 
-function predictionText(document: z.input<typeof predictionSchema>): string {
+function predictionText(document: QuorumPrediction): string {
   const { latency, description, seed, samples, rows } = document;
   const title =
     `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N, ` +

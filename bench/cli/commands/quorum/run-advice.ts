@@ -25,15 +25,11 @@ import {
 } from "../../../../reports/analysis/metrics.ts";
 import { rank } from "../../../../reports/analysis/ranking.ts";
 import { findProblem } from "../../../../reports/analysis/validity.ts";
+import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import { formatNames } from "../../../../reports/text/format.ts";
 import { listQuorumWarnings } from "../../../../reports/text/quorum-warnings.ts";
-import {
-  advise,
-  type QuorumRow,
-  quorumRowOf,
-  sumLatencies,
-} from "../../../methods/quorum/advice.ts";
+import { advise, quorumRowOf, sumLatencies } from "../../../methods/quorum/advice.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 
 interface Setting {

@@ -10,13 +10,13 @@
 //  5. If the best pair can lose acknowledged writes in a loss, the cheapest that cannot are added.
 
 import { LEVELS, type Level } from "../../../../cluster/replication/consistency.ts";
+import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { ROUND_TRIPS_MIN } from "../../../../reports/text/quorum-warnings.ts";
 import {
   advise,
   isDurable,
   namesLoss,
-  type QuorumRow,
   type QuorumWishes,
   quorumRowOf,
   type Shortfall,

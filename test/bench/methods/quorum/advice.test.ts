@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { advise, isUndecided, type QuorumRow } from "../../../../bench/methods/quorum/advice.ts";
+import { advise, isUndecided } from "../../../../bench/methods/quorum/advice.ts";
+import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 
 /** Each more replica that is waited for costs a millisecond; what is not strict is stale. */
 function rowOf(r: number, w: number): QuorumRow {

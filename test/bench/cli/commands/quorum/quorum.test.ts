@@ -5,8 +5,8 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { partialQuorumText } from "../../../../../bench/cli/commands/quorum/measure.ts";
-import { documentSchema } from "../../../../../bench/cli/commands/quorum/output.ts";
-import type { QuorumRow } from "../../../../../bench/methods/quorum/advice.ts";
+import type { QuorumRow } from "../../../../../reports/model/quorum.ts";
+import { quorumSchema } from "../../../../../reports/model/quorum.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../../promises/plans.ts";
 import { cli } from "../../run-cli.ts";
@@ -199,7 +199,7 @@ describe("a sweep over quorums", () => {
     const ask = (...more: string[]) => cli("quorum", ...sizes, ...lists, "--p99", "1min", ...more);
     const ran = await ask("--json", "--out", out);
     expect(ran, ran.err).toMatchObject({ exit: 0 });
-    const { answers } = documentSchema.parse(JSON.parse(ran.out)) as { answers: SomeAnswer[] };
+    const { answers } = quorumSchema.parse(JSON.parse(ran.out)) as { answers: SomeAnswer[] };
     expect(answers.map(({ factors, rows }) => [factors, rows.length])).toEqual([
       [{ n: 1, valueBytes: 100 }, 1],
       [{ n: 1, valueBytes: 1024 }, 1],
