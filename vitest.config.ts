@@ -4,6 +4,9 @@ import { defineConfig } from "vitest/config";
 import { findPlatformProblem } from "./engines/storage/platform.ts";
 import { SkipReporter } from "./test/skips/reporter.ts";
 import { tempDirVariable } from "./test/support/temp-dir.ts";
+import { TimedJsonReporter } from "./test/tiers/reporter.ts";
+import { SlowFirstSequencer } from "./test/tiers/sequencer.ts";
+import { selectFiles } from "./test/tiers/tiers.ts";
 
 // One line says more than thousands of failed tests.
 const unsupported = findPlatformProblem(process.platform);
@@ -16,7 +19,7 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 // Where CI wants the results as JSON, beside what is printed.
 const json = process.env.RINGBENCH_TEST_JSON;
 
-export default defineConfig({
+export default defineConfig(({ mode }) => ({
   test: {
     environment: "node",
     // Many tests start the command line as a process: compiled once, it starts faster.
@@ -24,7 +27,8 @@ export default defineConfig({
       NODE_COMPILE_CACHE: path.join(import.meta.dirname, "node_modules", ".node-cache"),
       ...tempDirVariable(process.env),
     },
-    include: ["test/**/*.test.ts"],
+    ...selectFiles(mode, process.argv.slice(2)),
+    sequence: { sequencer: SlowFirstSequencer },
     pool: "forks",
     // Node runs the sources as it does for users, without another module loader in between.
     experimental: { viteModuleRunner: false },
@@ -38,7 +42,6 @@ export default defineConfig({
     testTimeout: isNightly ? 3_600_000 : 600_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 300_000 } },
-    reporters: json ? ["default", new SkipReporter(), "json"] : ["default", new SkipReporter()],
-    ...(json ? { outputFile: { json } } : {}),
+    reporters: ["default", new SkipReporter(), ...(json ? [new TimedJsonReporter(json)] : [])],
   },
-});
+}));

@@ -1,9 +1,9 @@
-// Prints the last line of a CI run from the output of vitest's JSON reporter: `node
-// scripts/ci-summary.ts FILE`.
+// Prints the last line of a CI run: the sums over Vitest's JSON reports, one for each tier.
 //
-// A test file that could not be loaded counts as one failure, and so does a run without output.
+// Each of these counts as one failure: a test file that could not be loaded, a report that is
+// missing or incomplete, and a report in which no test ran.
 
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 
 interface TestRun {
   readonly success: boolean;
@@ -17,27 +17,40 @@ interface TestRun {
   }[];
 }
 
-const NOTHING: TestRun = {
-  success: false,
-  numPassedTests: 0,
-  numFailedTests: 1,
-  numPendingTests: 0,
-  numTodoTests: 0,
-  testResults: [],
-};
+interface Counts {
+  readonly passed: number;
+  readonly failed: number;
+  readonly skipped: number;
+}
 
-function main(file: string | undefined): void {
-  if (file === undefined) throw new Error("usage: node scripts/ci-summary.ts FILE");
-  const written = existsSync(file);
-  const run = written ? (JSON.parse(readFileSync(file, "utf8")) as TestRun) : NOTHING;
+function countTests(file: string): Counts {
+  let run: TestRun;
+  try {
+    run = JSON.parse(readFileSync(file, "utf8")) as TestRun;
+  } catch (error) {
+    process.stderr.write(`${file} could not be read: ${(error as Error).message}\n`);
+    return { passed: 0, failed: 1, skipped: 0 };
+  }
   const unloaded = run.testResults.filter(
     ({ status, assertionResults }) =>
       status === "failed" && assertionResults.every((test) => test.status !== "failed"),
   );
-  const failed = run.numFailedTests + unloaded.length;
-  const skipped = run.numPendingTests + run.numTodoTests;
-  process.stdout.write(`${run.numPassedTests} passed, ${failed} failed, ${skipped} skipped\n`);
-  if (!run.success || failed > 0 || run.numPassedTests === 0) process.exitCode = 1;
+  const passed = run.numPassedTests;
+  let failed = run.numFailedTests + unloaded.length;
+  if (failed === 0 && (passed === 0 || !run.success)) {
+    process.stderr.write(`${file}: ${passed === 0 ? "no test ran" : "the run failed"}\n`);
+    failed = 1;
+  }
+  return { passed, failed, skipped: run.numPendingTests + run.numTodoTests };
 }
 
-main(process.argv[2]);
+function main(files: readonly string[]): void {
+  if (files.length === 0) throw new Error("usage: node scripts/ci-summary.ts REPORT...");
+  const tiers = files.map(countTests);
+  const sum = (key: keyof Counts): number => tiers.reduce((total, tier) => total + tier[key], 0);
+  const line = `${sum("passed")} passed, ${sum("failed")} failed, ${sum("skipped")} skipped`;
+  process.stdout.write(`${line}\n`);
+  if (sum("failed") > 0) process.exitCode = 1;
+}
+
+main(process.argv.slice(2));

@@ -1,0 +1,56 @@
+// Prints the time of each test file, and the tier that it belongs to by that time. The input is the
+// JSON report of a full run, or one report for each tier. `--write` updates the list of slow files.
+
+import fs from "node:fs";
+import path from "node:path";
+import { parseArgs } from "node:util";
+import { chooseSlowFiles, type FileTime, QUICK_BUDGET_MS, SLOW_LIST } from "../test/tiers/tiers.ts";
+
+const MEASURE = "RINGBENCH_TEST_JSON=REPORT npm run test:all";
+
+function fail(message: string): never {
+  process.stderr.write(`${message}\n`);
+  process.exit(1);
+}
+
+function readTimes(report: string): FileTime[] {
+  if (!fs.existsSync(report)) fail(`${report} does not exist; write it with \`${MEASURE}\``);
+  const { fileTimes } = JSON.parse(fs.readFileSync(report, "utf8")) as { fileTimes?: FileTime[] };
+  return fileTimes ?? fail(`${report} has no times of files; write it with \`${MEASURE}\``);
+}
+
+function formatSeconds(timeMs: number): string {
+  return `${(timeMs / 1000).toFixed(1)} s`;
+}
+
+function formatTotal(times: readonly FileTime[]): string {
+  const totalMs = times.reduce((sum, { timeMs }) => sum + timeMs, 0);
+  return `${times.length} files, ${formatSeconds(totalMs)}`;
+}
+
+function main(): void {
+  const { values, positionals } = parseArgs({
+    options: { write: { type: "boolean" } },
+    allowPositionals: true,
+  });
+  if (positionals.length === 0) fail("usage: npm run -s test:times -- REPORT... [--write]");
+  const times = positionals.flatMap(readTimes).toSorted((a, b) => b.timeMs - a.timeMs);
+  const slow = new Set(chooseSlowFiles(times, QUICK_BUDGET_MS));
+  for (const { file, timeMs } of times) {
+    const tier = slow.has(file) ? "slow " : "quick";
+    console.log(`${formatSeconds(timeMs).padStart(8)}  ${tier}  ${file}`);
+  }
+  console.log(`slow: ${formatTotal(times.filter(({ file }) => slow.has(file)))}`);
+  const quick = times.filter(({ file }) => !slow.has(file));
+  console.log(`quick: ${formatTotal(quick)} of ${formatSeconds(QUICK_BUDGET_MS)}`);
+  if (!values.write) return;
+
+  // A slow file that was not measured would move to the quick tier.
+  const measured = new Set(times.map(({ file }) => file));
+  const files = fs.globSync("test/**/*.test.ts", { cwd: path.join(import.meta.dirname, "..") });
+  const missing = files.find((file) => !measured.has(file));
+  if (missing !== undefined) fail(`${missing} was not measured; run all tests with \`${MEASURE}\``);
+  fs.writeFileSync(SLOW_LIST, [...slow].map((file) => `${file}\n`).join(""));
+}
+
+main();

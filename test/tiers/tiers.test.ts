@@ -1,0 +1,65 @@
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import { promisify } from "node:util";
+import { describe, expect, test } from "vitest";
+import { readText } from "../tidy/checkout.ts";
+import { ALWAYS_QUICK, chooseSlowFiles, readSlowFiles, selectFiles } from "./tiers.ts";
+
+const files = fs.globSync("test/**/*.test.ts").toSorted();
+const slow = readSlowFiles();
+
+describe("test/tiers/slow.txt", () => {
+  test("names only test files that exist, each once", () => {
+    expect(slow.filter((file) => !files.includes(file))).toEqual([]);
+    expect(slow).toEqual([...new Set(slow)]);
+  });
+
+  test.each(ALWAYS_QUICK)("does not name %s", (file) => {
+    expect(files).toContain(file);
+    expect(slow).not.toContain(file);
+  });
+});
+
+/** Asks Vitest for the files that a script of package.json would run. */
+async function listFiles(script: string): Promise<string[]> {
+  const command: string = JSON.parse(readText("package.json")).scripts[script];
+  const flags = command.split(" ").slice("vitest run".split(" ").length);
+  const args = ["node_modules/.bin/vitest", "list", "--filesOnly", ...flags];
+  const { stdout } = await promisify(execFile)(process.execPath, args);
+  return stdout.trim().split("\n").toSorted();
+}
+
+test("each test file is in exactly one tier", async () => {
+  expect(await listFiles("test")).toEqual(files.filter((file) => !slow.includes(file)));
+  expect(await listFiles("test:slow")).toEqual(slow.toSorted());
+});
+
+test.each([["test/engines"], ["--maxWorkers=1", slow[0]!], ["-t", "a name"]])(
+  "tiers do not apply to a selection: %s",
+  (...args) => {
+    for (const mode of ["quick", "slow"]) {
+      expect(selectFiles(mode, ["run", "--mode", mode, ...args])).toEqual(selectFiles("test", []));
+    }
+  },
+);
+
+test("the value of a flag is no selection", () => {
+  const { exclude } = selectFiles("quick", ["run", "--mode", "quick", "--maxWorkers", "1"]);
+  expect(exclude).toEqual(slow);
+});
+
+test.each([
+  [160, []],
+  [159, ["a"]],
+  [130, ["a"]],
+  [129, ["a", "b"]],
+  [0, ["a", "b", "c"]],
+])("with a budget of %i ms, the slow files are %j", (budgetMs, expected) => {
+  const times = [
+    { file: "b", timeMs: 20 },
+    { file: "c", timeMs: 10 },
+    { file: "test/end-to-end.test.ts", timeMs: 100 },
+    { file: "a", timeMs: 30 },
+  ];
+  expect(chooseSlowFiles(times, budgetMs)).toEqual(expected);
+});

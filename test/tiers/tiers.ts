@@ -1,0 +1,57 @@
+// The two tiers of tests. The slow tier is the files in slow.txt, and the quick tier is all others,
+// so a new file is quick until it has been measured.
+
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { parseCLI } from "vitest/node";
+
+export const SLOW_LIST = path.join(import.meta.dirname, "slow.txt");
+
+/** These files belong to the quick tier however long they take. */
+export const ALWAYS_QUICK: readonly string[] = ["test/end-to-end.test.ts", "test/tidy.test.ts"];
+
+/** The sum of the times of quick files: 140 s on each of the three workers of two cores. */
+export const QUICK_BUDGET_MS = 3 * 140_000;
+
+export interface FileTime {
+  /** The path from the root of the repository. */
+  readonly file: string;
+  readonly timeMs: number;
+}
+
+/** Returns paths from the root of the repository, the slowest first. */
+export function readSlowFiles(): string[] {
+  const lines = readFileSync(SLOW_LIST, "utf8").split("\n");
+  return lines.filter((line) => line !== "");
+}
+
+/**
+ * Returns the files to run in a mode of Vitest: "quick", "slow", or any other for all files.
+ *
+ * Tiers do not apply if the arguments of Vitest select files or tests. Otherwise
+ * `npm test -- test/engines` would pass without the slow files of that folder.
+ */
+export function selectFiles(
+  mode: string,
+  args: readonly string[],
+): { include: string[]; exclude: string[] } {
+  const all = { include: ["test/**/*.test.ts"], exclude: [] };
+  if (mode !== "quick" && mode !== "slow") return all;
+  const { filter, options } = parseCLI(["vitest", ...args]);
+  if (filter.length > 0 || options.testNamePattern !== undefined) return all;
+  const slow = readSlowFiles();
+  return mode === "slow" ? { include: slow, exclude: [] } : { include: all.include, exclude: slow };
+}
+
+/** Returns the fewest files without which the rest fits the budget, the slowest first. */
+export function chooseSlowFiles(times: readonly FileTime[], budgetMs: number): string[] {
+  let quickMs = times.reduce((sum, { timeMs }) => sum + timeMs, 0);
+  const slow: string[] = [];
+  for (const { file, timeMs } of times.toSorted((a, b) => b.timeMs - a.timeMs)) {
+    if (quickMs <= budgetMs) break;
+    if (ALWAYS_QUICK.includes(file)) continue;
+    slow.push(file);
+    quickMs -= timeMs;
+  }
+  return slow;
+}
