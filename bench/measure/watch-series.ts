@@ -2,7 +2,7 @@
 
 import type { EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { mergeEvents } from "../../reports/model/events.ts";
+import { mergeEvents } from "../../reports/analysis/events.ts";
 import type { RowEvent, RowSample } from "../../reports/model/result.ts";
 import type { Costs } from "./costs.ts";
 import type { WatchedEvent } from "./store.ts";
@@ -26,7 +26,7 @@ export interface OpenEvent {
  * I2. An event that began before a row or ends after it is also part of the row, with a negative
  * start or without an end.
  * I3. At most OPEN_MAX events are open and at most about EVENTS_MAX are kept. Short ones are merged
- * (reports/model/events.ts); those that cannot be merged are counted as dropped.
+ * (reports/analysis/events.ts); those that cannot be merged are counted as dropped.
  */
 export class EventLog {
   readonly #clock: Clock;

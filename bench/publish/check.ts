@@ -1,13 +1,13 @@
 // `publish --check`: what is wrong with a contribution, and what it lacks.
 
+import { addressOf } from "../../reports/analysis/address.ts";
+import { publishedText } from "../../reports/files/published-text.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
 import {
-  addressOf,
   digestOf,
   isPublished,
   type Published,
   parsePublished,
-  publishedText,
 } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
 import { readInput } from "../system/input-file.ts";

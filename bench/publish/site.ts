@@ -21,14 +21,10 @@ import { EngineError } from "../../engines/errors.ts";
 import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
+import { addressOf } from "../../reports/analysis/address.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
-import {
-  addressOf,
-  digestOf,
-  type Published,
-  parsePublished,
-} from "../../reports/model/published.ts";
+import { digestOf, type Published, parsePublished } from "../../reports/model/published.ts";
 import {
   type Listed,
   listAll,

@@ -8,10 +8,11 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { addressOf } from "../../reports/analysis/address.ts";
 import { machineKey } from "../../reports/analysis/groups.ts";
 import { compareEnvironments, fingerprintRows } from "../../reports/analysis/provenance.ts";
 import { ReportError } from "../../reports/model/document.ts";
-import { addressOf, parseAnyResult } from "../../reports/model/published.ts";
+import { parseAnyResult } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import type { ResultFacts } from "../measure/result.ts";
 import type { ExperimentPlan } from "../plan/plan.ts";

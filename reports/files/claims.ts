@@ -1,6 +1,7 @@
 // The claims of a result for the page of a CI job (Markdown) and for its test reports (JUnit).
 
-import { CLAIM_HEAD, claimRows, type JudgedClaim } from "../model/claims.ts";
+import type { JudgedClaim } from "../model/claims.ts";
+import { CLAIM_HEAD, claimRows } from "../text/claim-text.ts";
 import { markdownLine } from "../text/plain-text.ts";
 import { junitReport } from "./junit.ts";
 

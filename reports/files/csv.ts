@@ -4,6 +4,7 @@
 
 import { measuredOf } from "../analysis/computed.ts";
 import { costFigures } from "../analysis/costs.ts";
+import { busyMsOf } from "../analysis/events.ts";
 import {
   cacheOf,
   comparisonSets,
@@ -24,7 +25,6 @@ import {
 import { METRICS } from "../analysis/metrics.ts";
 import { describeProblems } from "../analysis/problems.ts";
 import { predictionError, quorumLines } from "../analysis/quorums.ts";
-import { busyMsOf } from "../model/events.ts";
 import type {
   ClusterSettings,
   Latency,

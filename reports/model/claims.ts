@@ -1,9 +1,40 @@
-// Claims of an experiment, and what its runs say of them.
+// A claim of an experiment with its verdict, as a result stores it.
 
-import type { z } from "zod";
-import { formatMetric } from "../analysis/metrics.ts";
-import { ABSENT } from "../text/format.ts";
-import { CLAIM_VERDICTS, type caseSchema, type claimSchema } from "./claim.ts";
+import { z } from "zod";
+
+export const CLAIM_VERDICTS = ["holds", "fails", "undecided"] as const;
+
+const caseSchema = z.object({
+  verdict: z.enum(CLAIM_VERDICTS),
+  /** The value, or its ratio to that of the other side; absent if no usable run has it. */
+  measured: z.number().optional(),
+  /** Where the true value is, with the confidence of all claims together. */
+  interval: z.tuple([z.number(), z.number()]).optional(),
+  /** Why nothing is decided, or what of several comparisons decided it. */
+  reason: z.string().optional(),
+});
+
+export const claimSchema = caseSchema.extend({
+  /** As it stands in the experiment. */
+  claim: z.string(),
+  /** What the source has measured, as text. */
+  published: z.string().optional(),
+  source: z.string().optional(),
+  /** Whether it may fail on another machine, which then decides nothing. */
+  holds: z.literal("here").optional(),
+  /** The verdict in the result that this one repeats. */
+  before: z.enum(CLAIM_VERDICTS).optional(),
+  /** Of `measured`: ops/s, ns, bytes, share, times, count, periods. */
+  unit: z.string(),
+  /** The version of the method that gave the verdict; absent for 1. */
+  method: z.int().positive().optional(),
+  /** What a reader may get wrong about the verdict, as that the other rate disagrees. */
+  warning: z.string().optional(),
+  /** The setting of the case that is farthest from holding; the claim has its values. */
+  worst: z.string().optional(),
+  /** Each setting that the claim does not name; absent for a single one. */
+  cases: z.array(caseSchema.extend({ setting: z.string() })).optional(),
+});
 
 export type ClaimVerdict = (typeof CLAIM_VERDICTS)[number];
 export type ClaimCase = z.infer<typeof caseSchema>;
@@ -11,87 +42,3 @@ export type JudgedClaim = z.infer<typeof claimSchema>;
 
 /** Stands for an infinite ratio, which JSON does not have. */
 export const UNBOUNDED = 1e300;
-
-function formatValue(unit: string, value: number): string {
-  return value >= UNBOUNDED ? "infinity" : formatMetric(unit, value);
-}
-
-function formatRange(unit: string, ends: readonly number[]): string {
-  return [...new Set(ends.map((end) => formatValue(unit, end)))].join(" to ");
-}
-
-/** Returns `2.04x (1.98x to 2.10x)`, or the reason why nothing was measured. */
-export function describeCase({ measured, interval, reason }: ClaimCase, unit: string): string {
-  if (measured === undefined) return reason ?? ABSENT;
-  const value = formatValue(unit, measured);
-  const range = formatRange(unit, interval ?? [measured]);
-  const text = range === value ? value : `${value} (${range})`;
-  return reason === undefined ? text : `${text}; ${reason}`;
-}
-
-/** Of several settings, returns the range of their values and the case that decided. */
-function describeClaim(claim: JudgedClaim): string {
-  const { cases = [], worst, unit } = claim;
-  const values = cases.flatMap(({ measured }) => measured ?? []);
-  if (worst === undefined || claim.measured === undefined) return describeCase(claim, unit);
-  const range = formatRange(unit, [Math.min(...values), Math.max(...values)]);
-  return `${range}; worst with ${worst}: ${describeCase(claim, unit)}`;
-}
-
-/** A claim that failed before, too, agrees with the result that is repeated. */
-function failsAgain({ verdict, before }: JudgedClaim): boolean {
-  return verdict === "fails" && before === verdict;
-}
-
-/** The verdicts that count for the exit code. */
-export function countedVerdicts(claims: readonly JudgedClaim[]): ClaimVerdict[] {
-  const counted = claims.filter((claim) => claim.holds === undefined && !failsAgain(claim));
-  return counted.map(({ verdict }) => verdict);
-}
-
-/** Whether a repetition has found what the result before it has; `holds` if it agrees. */
-export function countedRepeat(claims: readonly JudgedClaim[]): ClaimVerdict {
-  const verdicts = claims.map(({ verdict, before }) => {
-    if (verdict === "undecided" || before !== "fails") return verdict;
-    return verdict === before ? "holds" : "fails";
-  });
-  if (verdicts.includes("fails")) return "fails";
-  return verdicts.length === 0 || verdicts.includes("undecided") ? "undecided" : "holds";
-}
-
-/** `28 of 30 claims hold, 1 fails, 1 is undecided.` */
-export function claimsSummary(claims: readonly JudgedClaim[]): string {
-  const countOf = (verdict: ClaimVerdict) =>
-    claims.filter((each) => each.verdict === verdict).length;
-  const [held, failed, open] = CLAIM_VERDICTS.map(countOf) as [number, number, number];
-  const all = held === 1 && claims.length === 1 ? "claim holds" : "claims hold";
-  const again = claims.filter(failsAgain).length;
-  const before = again === 0 ? "" : ` (${again === failed ? "" : `${again} `}as before)`;
-  return [
-    `${held} of ${claims.length} ${all}`,
-    ...(failed === 0 ? [] : [`${failed} ${failed === 1 ? "fails" : "fail"}${before}`]),
-    ...(open === 0 ? [] : [`${open} ${open === 1 ? "is" : "are"} undecided`]),
-  ]
-    .join(", ")
-    .concat(".");
-}
-
-export const CLAIM_HEAD = ["claim", "verdict", "measured", "published"] as const;
-
-/** The cells of a claim, then those of each setting where one of several decided it. */
-export function claimRows(claim: JudgedClaim): string[][] {
-  const { cases = [], unit, published = "", verdict } = claim;
-  const isMixed = cases.some((each) => {
-    return each.verdict !== verdict || (verdict === "undecided" && each.reason !== claim.reason);
-  });
-  const which = cases.length === 0 || isMixed ? "" : `, for each of ${cases.length} settings`;
-  const here = claim.holds === undefined ? "" : " (may fail on other machines)";
-  const again = failsAgain(claim) ? " (failed before, too)" : "";
-  return [
-    [`${claim.claim}${which}${here}${again}`, verdict, describeClaim(claim), published],
-    ...(claim.warning === undefined ? [] : [["  warning", "", claim.warning, ""]]),
-    ...(isMixed ? cases : []).map((each) => {
-      return [`  with ${each.setting}`, each.verdict, describeCase(each, unit), ""];
-    }),
-  ];
-}

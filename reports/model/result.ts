@@ -6,7 +6,7 @@
 import { z } from "zod";
 import { agreementSchema } from "./agreement.ts";
 import { choiceSchema } from "./choice.ts";
-import { claimSchema } from "./claim.ts";
+import { claimSchema } from "./claims.ts";
 import {
   clusterSchema,
   type linearizableSchema,

@@ -1,7 +1,7 @@
 // What the experiment claims, with the verdict of its runs.
 
-import { CLAIM_HEAD, claimRows } from "../model/claims.ts";
 import type { Result } from "../model/result.ts";
+import { CLAIM_HEAD, claimRows } from "../text/claim-text.ts";
 import { html, type Markup } from "./markup.ts";
 
 export function claimsSection(results: readonly Result[]): Markup | undefined {

@@ -2,17 +2,8 @@
 // one on what a lie means for a user.
 
 import { FAULT_NAMES, FAULTS } from "../model/fault-kinds.ts";
-import {
-  COLUMN_TITLES,
-  cellOf,
-  FAULT_COLUMNS,
-  type FaultResult,
-  type FaultRow,
-  LIES,
-  liesOf,
-  notesOf,
-  verdictOf,
-} from "../model/fault-result.ts";
+import { type FaultResult, type FaultRow, LIES, liesOf } from "../model/fault-result.ts";
+import { COLUMN_TITLES, cellOf, FAULT_COLUMNS, notesOf, verdictOf } from "../text/fault-text.ts";
 import { formatCount, formatInstant } from "../text/format.ts";
 import { html, type Markup } from "./markup.ts";
 import { htmlPage, pageHeader } from "./page.ts";

@@ -1,6 +1,7 @@
 // The section of one comparison set: verdict, charts, table and notes.
 
 import { isTooShort } from "../analysis/cores.ts";
+import { busyMsOf, mergeEvents } from "../analysis/events.ts";
 import {
   type ComparisonSet,
   cacheOf,
@@ -26,7 +27,6 @@ import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/
 import { markName, SPEED_METRICS } from "../analysis/problems.ts";
 import { rankingFigure, type SetVerdict } from "../analysis/verdict.ts";
 import type { Choice } from "../model/choice.ts";
-import { busyMsOf, mergeEvents } from "../model/events.ts";
 import type { Latency, OperationResult, Row, RowEvent } from "../model/result.ts";
 import { choiceReasons } from "../text/choice-sentences.ts";
 import {

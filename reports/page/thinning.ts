@@ -6,8 +6,8 @@
 //  2. Of repeats the median run stays. Neighbouring intervals are merged: operations and errors are
 //     summed, and the highest latencies stay, so no peak is lost.
 
+import { mergeEvents } from "../analysis/events.ts";
 import { type ComparisonSet, medianRun } from "../analysis/groups.ts";
-import { mergeEvents } from "../model/events.ts";
 import type { Interval, Latency, Row } from "../model/result.ts";
 
 export interface Detail {

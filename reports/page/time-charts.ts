@@ -2,6 +2,7 @@
 // events under them, and the engines' own figures. Each run has a view; the median run of each
 // group is shown first.
 
+import { busyMsOf, mergeEvents } from "../analysis/events.ts";
 import { type ComparisonSet, type Group, measuresHarness, medianRun } from "../analysis/groups.ts";
 import {
   intervalName,
@@ -11,7 +12,6 @@ import {
   rowClock,
   succeededOf,
 } from "../analysis/latencies.ts";
-import { busyMsOf, mergeEvents } from "../model/events.ts";
 import type { Interval, Latency, Loop, Row, RowEvent } from "../model/result.ts";
 import type {
   ChartChoice,

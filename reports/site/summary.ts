@@ -3,7 +3,9 @@
 // Stores stand side by side only if one result has measured them, at equal settings. Results of the
 // same question, which is the same work on the same kind of machine, stand below each other.
 
+import { addressOf } from "../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
+import { countedRepeat } from "../analysis/claim-verdicts.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
 import {
   type ComparisonSet,
@@ -28,8 +30,7 @@ import {
 import { formatCsv } from "../files/csv-text.ts";
 import type { Outcome } from "../model/agreement.ts";
 import type { Choice } from "../model/choice.ts";
-import { countedRepeat } from "../model/claims.ts";
-import { addressOf, digestOf, type Published } from "../model/published.ts";
+import { digestOf, type Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import {
   describeStartsNeeded,

@@ -3,11 +3,8 @@
 import path from "node:path";
 import { Command } from "commander";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
-import {
-  addressOf,
-  PUBLISHED_BYTES_WANTED,
-  publishedText,
-} from "../../../reports/model/published.ts";
+import { addressOf } from "../../../reports/analysis/address.ts";
+import { PUBLISHED_BYTES_WANTED, publishedText } from "../../../reports/files/published-text.ts";
 import { resultPath } from "../../../reports/site/frame.ts";
 import { formatBytes } from "../../../reports/text/format.ts";
 import { oneLine } from "../../../reports/text/plain-text.ts";

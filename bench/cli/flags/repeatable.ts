@@ -2,8 +2,8 @@
 // default that is a single value, since defaults change.
 
 import type { Command } from "commander";
+import { addressOf } from "../../../reports/analysis/address.ts";
 import type { JudgedClaim } from "../../../reports/model/claims.ts";
-import { addressOf } from "../../../reports/model/published.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import type { ResultFacts } from "../../measure/result.ts";
 import { defaultsOf, type EngineRun } from "../../plan/engine-defaults.ts";

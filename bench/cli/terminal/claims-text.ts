@@ -5,13 +5,9 @@ import {
   formatPairCells,
   PAIR_HEAD,
 } from "../../../reports/analysis/agreement.ts";
-import {
-  CLAIM_HEAD,
-  claimRows,
-  claimsSummary,
-  countedVerdicts,
-} from "../../../reports/model/claims.ts";
+import { countedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { CLAIM_HEAD, claimRows, claimsSummary } from "../../../reports/text/claim-text.ts";
 import { alignCells } from "../../../reports/text/format.ts";
 import { oneLine } from "../../../reports/text/plain-text.ts";
 import { Exit } from "../../system/usage.ts";

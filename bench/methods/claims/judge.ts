@@ -10,11 +10,8 @@ import {
   METHOD_VERSION,
 } from "../../../reports/analysis/compare.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
-import {
-  type ClaimVerdict,
-  describeCase,
-  type JudgedClaim,
-} from "../../../reports/model/claims.ts";
+import type { ClaimVerdict, JudgedClaim } from "../../../reports/model/claims.ts";
+import { describeCase } from "../../../reports/text/claim-text.ts";
 import { type Cell, sortCells } from "./cells.ts";
 import { Checker, NOT_PREDICTED, type Outcome, undecided } from "./checker.ts";
 import { type Case, listCases } from "./checks.ts";

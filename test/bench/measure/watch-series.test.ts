@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { EventLog } from "../../../bench/measure/watch-series.ts";
 import type { EngineEvent } from "../../../engines/engine.ts";
-import { busyMsOf } from "../../../reports/model/events.ts";
+import { busyMsOf } from "../../../reports/analysis/events.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const MS = 1e6;

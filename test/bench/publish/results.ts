@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { addressOf } from "../../../reports/model/published.ts";
+import { addressOf } from "../../../reports/analysis/address.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 import { cli } from "../cli/run-cli.ts";

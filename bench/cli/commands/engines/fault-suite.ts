@@ -12,9 +12,9 @@ import {
   type FaultResult,
   type FaultRow,
   faultResultSchema,
-  faultText,
   liesOf,
 } from "../../../../reports/model/fault-result.ts";
+import { faultText } from "../../../../reports/text/fault-text.ts";
 import { formatCommand, formatCount } from "../../../../reports/text/format.ts";
 import { captureEnvironment } from "../../../doctor/environment.ts";
 import { LIMITS } from "../../../fault-suite/engine-child.ts";

@@ -3,9 +3,10 @@
 import { expect, test } from "vitest";
 import { cellsOf } from "../../../../bench/methods/claims/cells.ts";
 import { type GivenClaim, judgeClaims } from "../../../../bench/methods/claims/judge.ts";
-import { claimSchema } from "../../../../reports/model/claim.ts";
-import { claimRows, countedRepeat } from "../../../../reports/model/claims.ts";
+import { countedRepeat } from "../../../../reports/analysis/claim-verdicts.ts";
+import { claimSchema } from "../../../../reports/model/claims.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { claimRows } from "../../../../reports/text/claim-text.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 interface Asked {

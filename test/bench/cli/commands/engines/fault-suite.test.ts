@@ -5,7 +5,8 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { FAULTS } from "../../../../../reports/model/fault-kinds.ts";
-import { faultResultSchema, faultText, liesOf } from "../../../../../reports/model/fault-result.ts";
+import { faultResultSchema, liesOf } from "../../../../../reports/model/fault-result.ts";
+import { faultText } from "../../../../../reports/text/fault-text.ts";
 import { runProgram } from "../../../../support/run-program.ts";
 import { cli } from "../../run-cli.ts";
 

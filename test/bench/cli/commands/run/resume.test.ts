@@ -4,15 +4,13 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { addressOf } from "../../../../../reports/analysis/address.ts";
 import {
   compareEnvironments,
   fingerprintRows,
 } from "../../../../../reports/analysis/provenance.ts";
-import {
-  addressOf,
-  parsePublished,
-  publishedText,
-} from "../../../../../reports/model/published.ts";
+import { publishedText } from "../../../../../reports/files/published-text.ts";
+import { parsePublished } from "../../../../../reports/model/published.ts";
 import { parseResult, type Result } from "../../../../../reports/model/result.ts";
 import { cli } from "../../run-cli.ts";
 

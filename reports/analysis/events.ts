@@ -9,7 +9,7 @@
 //
 // An event that had not ended is kept as it is.
 
-import type { RowEvent } from "./result.ts";
+import type { RowEvent } from "../model/result.ts";
 
 /** Milliseconds spent within an event; undefined when it had not ended. */
 export function busyMsOf(event: RowEvent): number | undefined {

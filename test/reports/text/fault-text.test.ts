@@ -1,12 +1,8 @@
 // Goal: the text and the verdict of `engines --suite faults` say no more than was tried.
 
 import { expect, test } from "vitest";
-import {
-  type FaultResult,
-  type FaultRow,
-  faultText,
-  verdictOf,
-} from "../../../reports/model/fault-result.ts";
+import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
+import { faultText, verdictOf } from "../../../reports/text/fault-text.ts";
 
 const counts = { detected: 0, recovered: 0, prefix: 0, wrongValue: 0, missingKey: 0 };
 const row: FaultRow = {

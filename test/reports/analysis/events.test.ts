@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { busyMsOf, mergeEvents } from "../../../reports/model/events.ts";
+import { busyMsOf, mergeEvents } from "../../../reports/analysis/events.ts";
 import type { RowEvent } from "../../../reports/model/result.ts";
 import { seededRandom } from "../fixture.ts";
 

@@ -1,0 +1,75 @@
+// Claims and their verdicts as sentences and table cells.
+
+import { failsAgain } from "../analysis/claim-verdicts.ts";
+import { formatMetric } from "../analysis/metrics.ts";
+import {
+  CLAIM_VERDICTS,
+  type ClaimCase,
+  type ClaimVerdict,
+  type JudgedClaim,
+  UNBOUNDED,
+} from "../model/claims.ts";
+import { ABSENT } from "./format.ts";
+
+function formatValue(unit: string, value: number): string {
+  return value >= UNBOUNDED ? "infinity" : formatMetric(unit, value);
+}
+
+function formatRange(unit: string, ends: readonly number[]): string {
+  return [...new Set(ends.map((end) => formatValue(unit, end)))].join(" to ");
+}
+
+/** Returns `2.04x (1.98x to 2.10x)`, or the reason why nothing was measured. */
+export function describeCase({ measured, interval, reason }: ClaimCase, unit: string): string {
+  if (measured === undefined) return reason ?? ABSENT;
+  const value = formatValue(unit, measured);
+  const range = formatRange(unit, interval ?? [measured]);
+  const text = range === value ? value : `${value} (${range})`;
+  return reason === undefined ? text : `${text}; ${reason}`;
+}
+
+/** Of several settings, returns the range of their values and the case that decided. */
+function describeClaim(claim: JudgedClaim): string {
+  const { cases = [], worst, unit } = claim;
+  const values = cases.flatMap(({ measured }) => measured ?? []);
+  if (worst === undefined || claim.measured === undefined) return describeCase(claim, unit);
+  const range = formatRange(unit, [Math.min(...values), Math.max(...values)]);
+  return `${range}; worst with ${worst}: ${describeCase(claim, unit)}`;
+}
+
+/** `28 of 30 claims hold, 1 fails, 1 is undecided.` */
+export function claimsSummary(claims: readonly JudgedClaim[]): string {
+  const countOf = (verdict: ClaimVerdict) =>
+    claims.filter((each) => each.verdict === verdict).length;
+  const [held, failed, open] = CLAIM_VERDICTS.map(countOf) as [number, number, number];
+  const all = held === 1 && claims.length === 1 ? "claim holds" : "claims hold";
+  const again = claims.filter(failsAgain).length;
+  const before = again === 0 ? "" : ` (${again === failed ? "" : `${again} `}as before)`;
+  return [
+    `${held} of ${claims.length} ${all}`,
+    ...(failed === 0 ? [] : [`${failed} ${failed === 1 ? "fails" : "fail"}${before}`]),
+    ...(open === 0 ? [] : [`${open} ${open === 1 ? "is" : "are"} undecided`]),
+  ]
+    .join(", ")
+    .concat(".");
+}
+
+export const CLAIM_HEAD = ["claim", "verdict", "measured", "published"] as const;
+
+/** The cells of a claim, then those of each setting where one of several decided it. */
+export function claimRows(claim: JudgedClaim): string[][] {
+  const { cases = [], unit, published = "", verdict } = claim;
+  const isMixed = cases.some((each) => {
+    return each.verdict !== verdict || (verdict === "undecided" && each.reason !== claim.reason);
+  });
+  const which = cases.length === 0 || isMixed ? "" : `, for each of ${cases.length} settings`;
+  const here = claim.holds === undefined ? "" : " (may fail on other machines)";
+  const again = failsAgain(claim) ? " (failed before, too)" : "";
+  return [
+    [`${claim.claim}${which}${here}${again}`, verdict, describeClaim(claim), published],
+    ...(claim.warning === undefined ? [] : [["  warning", "", claim.warning, ""]]),
+    ...(isMixed ? cases : []).map((each) => {
+      return [`  with ${each.setting}`, each.verdict, describeCase(each, unit), ""];
+    }),
+  ];
+}
