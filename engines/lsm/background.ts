@@ -16,7 +16,7 @@ import type { File, FileSystem } from "../storage/filesystem.ts";
 import { nodeFileSystem, turn } from "../storage/machine.ts";
 import { freeAddressSpaceBytes } from "../storage/process-limits.ts";
 import { isAddressSpaceScarce } from "../storage/wasm.ts";
-import { workerEntry } from "../threads/worker-entry.ts";
+import { workerEntry, workerExecArgv } from "../threads/worker-entry.ts";
 import { runJob } from "./compaction.ts";
 import {
   engineError,
@@ -216,6 +216,7 @@ class JobThread {
   #start(): Worker {
     const worker = new Worker(workerEntry(new URL("./worker-thread.ts", import.meta.url)), {
       name: "ringbench-lsm",
+      execArgv: workerExecArgv(),
       env: environment(),
       workerData: this.#pace,
       // A job leaves little garbage, but its buffers are freed with it: frequent collections keep

@@ -1,11 +1,35 @@
+// Starts worker threads in a way that works with any flags of the program that uses ringbench.
+
 /**
  * Returns the entry of a worker that runs the module at `file`.
  *
- * A worker inherits `--input-type` from the command line or NODE_OPTIONS, and then Node refuses a
- * file as its entry (ERR_INPUT_TYPE_NOT_ALLOWED), but not as an import. An `execArgv` without the
- * flag would not do: Node refuses the flags of V8 there, and reads NODE_OPTIONS again.
+ * A worker reads NODE_OPTIONS again. With `--input-type` there, Node refuses a file as its entry
+ * (ERR_INPUT_TYPE_NOT_ALLOWED), but not as an import.
  */
 export function workerEntry(file: URL): URL {
   const source = `import ${JSON.stringify(file.href)};`;
   return new URL(`data:text/javascript,${encodeURIComponent(source)}`);
+}
+
+/** Flags that a worker must share with its program, matched as `--flag=value`. */
+const SHARED_FLAGS: readonly RegExp[] = [
+  // Without these, the worker could do what the program is denied.
+  /^--(?:permission|allow-[a-z-]+|no-addons|(?:no-)?experimental-ffi)(?:=|$)/,
+  /^--(?:no-warnings|disable-warning)(?:=|$)/,
+  // Without these, it would not find its packages. Yarn's Plug'n'Play has no node_modules.
+  /^--preserve-symlinks$/,
+  /^(?:-r|--require|--(?:experimental-)?loader)=.*\.pnp\./,
+];
+
+/**
+ * Returns the `execArgv` of a worker. By default it would inherit all flags, and run the program's
+ * preloaded modules, such as instrumentation or the hooks of a test runner, once more.
+ */
+export function workerExecArgv(given: readonly string[] = process.execArgv): string[] {
+  const flags: string[][] = [];
+  for (const arg of given) {
+    if (arg.startsWith("-")) flags.push([arg]);
+    else flags.at(-1)?.push(arg);
+  }
+  return flags.filter((flag) => SHARED_FLAGS.some((each) => each.test(flag.join("=")))).flat();
 }
