@@ -12,7 +12,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { systemTimer } from "../bench/measure/timer.ts";
-import { offerHugePages } from "../bench/system/huge-pages.ts";
 import { measureBare } from "./bare-cluster.ts";
 import { hasEtcd, measureEtcd } from "./etcd.ts";
 import { outputOf, ringbench } from "./ringbench-process.ts";
@@ -292,7 +291,6 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
   overload: measureOverload,
   durable: compareWithEtcd,
 };
-offerHugePages();
 const asked = process.argv.slice(2);
 const unknown = asked.find((name) => !Object.hasOwn(PARTS, name));
 if (unknown === undefined) {

@@ -6,6 +6,7 @@ import { checkSkipNames } from "./skips/skips.ts";
 import { entryFiles, readCheckout, readText } from "./tidy/checkout.ts";
 import { checkExports } from "./tidy/export-rules.ts";
 import { BANS, DEFAULT_EXPORT_HOMES, FOR_TESTS } from "./tidy/homes.ts";
+import { checkHost, HOST_HOMES } from "./tidy/host-rules.ts";
 import {
   checkApart,
   checkCircles,
@@ -77,6 +78,10 @@ describe("the checkout is tidy", () => {
 
   test("clock, chance, timers, files, network, processes and threads stay in their homes", () => {
     expectNone(checkBans(facts, BANS));
+  });
+
+  test("the library does not print, exit, handle signals or change its caller", () => {
+    expectNone(checkHost(facts, HOST_HOMES));
   });
 
   test("no dead exports and no dead files", () => {

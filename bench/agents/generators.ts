@@ -11,6 +11,7 @@ import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Engine, EngineHandle } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
+import { workerEntry, workerExecArgv } from "../../engines/threads/worker-entry.ts";
 import type { Progress } from "../measure/loop.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import { hasOwnParts, type Measured, type SharedWorkload } from "../measure/shared-workload.ts";
@@ -219,7 +220,10 @@ interface Thread {
 }
 
 function newThread(): Thread {
-  const worker = new Worker(CODE, { trackUnmanagedFds: false });
+  const worker = new Worker(workerEntry(CODE), {
+    execArgv: workerExecArgv(),
+    trackUnmanagedFds: false,
+  });
   const gone = new Promise((resolve) => worker.once("exit", resolve));
   return { worker, gone };
 }

@@ -3,6 +3,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { firstLine } from "../stores/process-cluster.ts";
+import { childEnvironment } from "../system/child-environment.ts";
+import { killAtEnd } from "../system/reaper.ts";
+import type { OnOutput } from "../system/usage.ts";
 import { Agents } from "./agents.ts";
 
 const COMMAND = fileURLToPath(
@@ -20,12 +23,15 @@ const COMMAND = fileURLToPath(
 export async function startLocalAgents(
   count: number,
   tls: string | undefined,
+  onOutput: OnOutput | undefined,
 ): Promise<{ readonly agents: Agents; readonly close: () => void }> {
-  // An agent ends with its input, so none outlives this process.
-  const words = [COMMAND, "agent", "--listen", "127.0.0.1:0", "--json", "--until-eof"];
-  if (tls !== undefined) words.push("--cluster-tls", tls);
+  const args = [COMMAND, "agent", "--listen", "127.0.0.1:0", "--json", "--until-eof"];
+  if (tls !== undefined) args.push("--cluster-tls", tls);
   const children: ChildProcess[] = Array.from({ length: count }, () => {
-    return spawn(process.execPath, words, { stdio: ["pipe", "pipe", "inherit"] });
+    const child = spawn(process.execPath, args, { env: childEnvironment() });
+    killAtEnd(child, "process");
+    child.stderr.setEncoding("utf8").on("data", (text: string) => onOutput?.("stderr", text));
+    return child;
   });
   const end = () => {
     for (const child of children) child.kill();

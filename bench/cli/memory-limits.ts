@@ -2,14 +2,9 @@
 
 import fs from "node:fs";
 import { groupFor } from "../run/worker/trial-process.ts";
-import {
-  canLimitMemory,
-  explainNoLimit,
-  isLimited,
-  startDelegated,
-  startWithin,
-} from "../system/memory-group.ts";
+import { canLimitMemory, explainNoLimit } from "../system/memory-group.ts";
 import { type Exit, UsageError } from "../system/usage.ts";
+import { isLimited, startDelegated, startWithin } from "./restart.ts";
 
 /**
  * Rejects with UsageError where limits cannot be set. Resolves to an exit code if the command was

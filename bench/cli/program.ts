@@ -5,7 +5,6 @@ import { answerToOwnName } from "../../engines/conformance/own-name.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { quoted, unknownName } from "../../workloads/nearest.ts";
 import { failureOf } from "../run/failure.ts";
-import { offerHugePages } from "../system/huge-pages.ts";
 import { ringbenchVersion, withPagePaths } from "../system/package-info.ts";
 import { Exit, UsageError } from "../system/usage.ts";
 import { type CliContext, printingText, processContext } from "./context.ts";
@@ -47,7 +46,6 @@ const DATA_VERBS: ReadonlySet<string> = new Set(["get", "scan"]);
 /** Runs the arguments of this process and sets its exit code. */
 export async function runProgram(verbs: Verbs): Promise<void> {
   watchOutput();
-  offerHugePages();
   answerToOwnName({
     "ringbench/store": new URL("../stores/served/public.ts", import.meta.url).href,
   });
@@ -137,7 +135,7 @@ export async function main(
 
 /** Prints nothing in a process that was restarted for a memory limit, since its parent has. */
 async function printOnce(context: CliContext, notes: readonly string[]): Promise<void> {
-  const { isRestarted } = await import("../system/memory-group.ts");
+  const { isRestarted } = await import("./restart.ts");
   if (isRestarted()) return;
   for (const note of notes) context.warn(note);
 }

@@ -2,7 +2,8 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
-import { atExit } from "../system/at-exit.ts";
+import { childEnvironment } from "../system/child-environment.ts";
+import { killAtEnd } from "../system/reaper.ts";
 
 export interface Program {
   /** The name that the program prints of itself. */
@@ -75,11 +76,14 @@ export async function runProgram(program: Program, options: ProgramOptions): Pro
   const { signal } = options;
   if (signal.aborted) return;
   const [first, ...words] = program.words;
-  const child = spawn(first!, [...words, ...options.flags], { stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(first!, [...words, ...options.flags], {
+    stdio: ["ignore", "pipe", "pipe"],
+    env: childEnvironment(),
+  });
+  killAtEnd(child, "process");
   if (child.pid !== undefined) options.onStart(child.pid);
   const kill = () => child.kill("SIGKILL");
   signal.addEventListener("abort", kill);
-  const forget = atExit(kill);
   let complaint = "";
   const onError = (line: string): void => {
     if (line.trim() !== "" && !line.includes("ops/second")) complaint = line.trim();
@@ -99,7 +103,6 @@ export async function runProgram(program: Program, options: ProgramOptions): Pro
     throw new EngineError(code, `${program.name} ended with ${ended}: ${complaint}`);
   } finally {
     signal.removeEventListener("abort", kill);
-    forget();
   }
 }
 

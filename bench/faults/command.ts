@@ -7,6 +7,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { formatCommand } from "../../reports/text/format.ts";
 import type { Timer } from "../measure/timer.ts";
+import { killAtEnd } from "../system/reaper.ts";
 import { StoreError } from "../system/store-error.ts";
 import { commandWithoutPasswords, outputWithoutPasswords } from "../system/without-passwords.ts";
 
@@ -36,6 +37,11 @@ export class RunningCommand {
     this.#timer = timer;
     this.#child = start(words, errors);
     this.ended = this.#watch(words, errors);
+  }
+
+  /** Kills it if it still runs when this process ends. */
+  tieToProcess(): void {
+    killAtEnd(this.#child, "group");
   }
 
   /** Asks it to end, with all that it has started, and kills it if it does not. */

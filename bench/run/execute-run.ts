@@ -47,6 +47,7 @@ import type {
 import { isVirtual, type TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
+import type { OnOutput } from "../system/usage.ts";
 import { toldFaults, withCommands } from "../targets/command-faults.ts";
 import {
   engineTarget,
@@ -80,7 +81,7 @@ export interface RunObserver {
    */
   readonly onKept?: (account: StoreAccount) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
-  readonly onOutput?: ((stream: "stdout" | "stderr", text: string) => void) | undefined;
+  readonly onOutput?: OnOutput | undefined;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
 }
@@ -158,7 +159,7 @@ async function* executeRuns(
   observer: RunObserver,
   { clock, timer, dataParent, allowsCommands = false, ...from }: RealTime,
 ): AsyncGenerator<Row, void, undefined> {
-  const { signal, progress } = observer;
+  const { signal, progress, onOutput } = observer;
   const watch = new Watch(clock);
   watch.onState = observer.onState;
   const dataDir = new DataDir(dataParent);
@@ -170,7 +171,18 @@ async function* executeRuns(
       if (folder !== undefined) openStore(folder, isSample);
       const kind = run.target;
       assert(kind !== "sim" && kind !== "computed", "threads without a clock execute these");
-      const parts = { run, kept: folder, isSample, clock, timer, dataDir, watch, warn, ...from };
+      const parts = {
+        run,
+        kept: folder,
+        isSample,
+        clock,
+        timer,
+        dataDir,
+        watch,
+        warn,
+        onOutput,
+        ...from,
+      };
       const target = withCommands(await TARGETS[kind](parts), run.faults, {
         ...{ timer, signal, dir: dataDir.path, mayRun: allowsCommands, warn },
       });

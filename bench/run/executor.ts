@@ -77,7 +77,12 @@ async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<
   );
   const task = { run, keepsHistory: observer.onHistory !== undefined };
   try {
-    const row = await thread.run(task, observer.signal, (note) => passOn(note, observer));
+    const row = await thread.run(
+      task,
+      observer.signal,
+      (note) => passOn(note, observer),
+      observer.onOutput,
+    );
     thread.release();
     return row;
   } catch (error) {

@@ -21,7 +21,9 @@ import { absoluteModule } from "../../engines/user-module.ts";
 import { freePorts, HOST, portsFrom, takenPorts } from "../faults/free-ports.ts";
 import { TcpProxy, type TcpProxyParts } from "../faults/tcp-proxy.ts";
 import type { Timer } from "../measure/timer.ts";
+import { childEnvironment } from "../system/child-environment.ts";
 import type { MemoryGroups } from "../system/memory-group.ts";
+import { killAtEnd } from "../system/reaper.ts";
 import { settingsWithin } from "./measured-engine.ts";
 import { nodeCommand } from "./node-command.ts";
 import type { ProviderReply, ProviderRequest } from "./process-provider.ts";
@@ -278,9 +280,10 @@ export async function startNodeProcess(
   if (isTied) words.push("--until-eof");
   const ipc = onChild === undefined ? [] : ["ipc"];
   const stdio = [isTied ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
-  const env = { ...process.env, ...own, RINGBENCH_NODE_DIR: dataOf(dir, id) };
+  const env = { ...childEnvironment(), ...own, RINGBENCH_NODE_DIR: dataOf(dir, id) };
   const [program, ...rest] = groups?.of(id)?.enter(words) ?? words;
   const child = spawn(program!, rest, { stdio, detached: true, env });
+  if (isTied) killAtEnd(child, "group");
   fs.closeSync(log);
   try {
     fs.writeFileSync(path.join(home, "pid"), String(child.pid));

@@ -1,22 +1,22 @@
-// Ends processes and removes folders however this process ends, except by kill -9. All works share
-// one listener, since Node warns of a leak from the eleventh on, and as many may run side by side.
+// Runs callbacks when this process exits, which it does not do if a signal kills it (reaper.ts
+// covers that). All share one listener, since Node warns of a leak from the eleventh on.
 
-const works = new Set<() => void>();
+const callbacks = new Set<() => void>();
 
 /**
- * Runs synchronous work when the process ends, the latest first: a process ends before the folder
- * goes that it was started in. Returns the function that takes the work back.
+ * Runs a synchronous callback at exit, the latest first: a process is killed before the folder is
+ * removed in which it was started. Returns the function that cancels the callback.
  */
-export function atExit(work: () => void): () => void {
-  // Equal works of two callers are two works.
-  const own = () => work();
-  if (works.size === 0) process.on("exit", runAll);
-  works.add(own);
+export function atExit(callback: () => void): () => void {
+  // The same function may be registered twice.
+  const own = () => callback();
+  if (callbacks.size === 0) process.on("exit", runAll);
+  callbacks.add(own);
   return () => {
-    if (works.delete(own) && works.size === 0) process.off("exit", runAll);
+    if (callbacks.delete(own) && callbacks.size === 0) process.off("exit", runAll);
   };
 }
 
 function runAll(): void {
-  for (const work of [...works].reverse()) work();
+  for (const callback of [...callbacks].reverse()) callback();
 }

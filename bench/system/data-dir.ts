@@ -1,19 +1,21 @@
-// Temporary folders for the data of runs. They are removed when the process ends, except after kill
-// -9. Leftovers are recognized by the process id in their name.
+// Temporary folders for the data of runs. They are removed however the process ends. Those that a
+// loss of power has left are recognized by the process id in their name.
 
 import fs from "node:fs";
 import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
-import { atExit } from "./at-exit.ts";
+import { removeAtEnd } from "./reaper.ts";
+import { removeFolders } from "./resources.ts";
 
 const NAME = /^ringbench-data-(?:(\d+)-)?\w{6}$/;
 
+const open = new Set<DataDir>();
+
 export class DataDir {
   readonly path: string;
-  readonly #parent: string;
   /** Parent folders that were created, the outermost first. */
-  readonly #made: readonly string[];
-  readonly #forget: () => void;
+  readonly #parents: readonly string[];
+  readonly #release: () => void;
 
   /**
    * Throws ENGINE_IO when the folder cannot be created.
@@ -21,15 +23,20 @@ export class DataDir {
    * @param parent created if necessary, and then removed at the end if it is empty.
    */
   constructor(parent: string) {
-    this.#parent = path.resolve(parent);
-    this.#made = makeFolders(this.#parent);
-    const prefix = path.join(this.#parent, `ringbench-data-${process.pid}-`);
+    const absolute = path.resolve(parent);
+    // Of concurrent runs the first creates a parent, and the last must remove it.
+    const shared = [...open]
+      .flatMap((other) => other.#parents)
+      .filter((dir) => `${absolute}${path.sep}`.startsWith(`${dir}${path.sep}`));
+    this.#parents = [...new Set([...shared, ...makeFolders(absolute)])];
+    const prefix = path.join(absolute, `ringbench-data-${process.pid}-`);
     try {
       this.path = fs.mkdtempSync(prefix);
     } catch (cause) {
-      throw ioError(cause, `cannot make a folder for data in ${this.#parent}`);
+      throw ioError(cause, `cannot make a folder for data in ${absolute}`);
     }
-    this.#forget = atExit(() => this.#remove());
+    this.#release = removeAtEnd({ kind: "folder", path: this.path, parents: this.#parents });
+    open.add(this);
   }
 
   /** Creates an empty folder within this one, replacing an existing one, and returns its path. */
@@ -45,13 +52,10 @@ export class DataDir {
   }
 
   close(): void {
-    this.#forget();
-    this.#remove();
-  }
-
-  #remove(): void {
+    open.delete(this);
     fs.rmSync(this.path, { recursive: true, force: true });
-    removeFolders(this.#made);
+    removeFolders(this.#parents);
+    this.#release();
   }
 }
 
@@ -83,17 +87,6 @@ function makeOne(dir: string): boolean {
   } catch (error) {
     if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return false;
     throw error;
-  }
-}
-
-/** Removes the folders created by `makeFolders`, if they are empty. */
-export function removeFolders(made: readonly string[]): void {
-  for (const each of [...made].reverse()) {
-    try {
-      fs.rmdirSync(each);
-    } catch {
-      return;
-    }
   }
 }
 

@@ -4,7 +4,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { shellWord } from "../../reports/text/format.ts";
-import { leftoverDataDirs, makeFolders, removeFolders } from "./data-dir.ts";
+import { leftoverDataDirs, makeFolders } from "./data-dir.ts";
+import { removeFolders } from "./resources.ts";
 import type { WarningSink } from "./usage.ts";
 import { UsageError } from "./usage.ts";
 

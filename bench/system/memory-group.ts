@@ -2,21 +2,18 @@
 // Linux. Data larger than the limit is then read from the device, as on a machine with so little
 // memory.
 //
-// One group serves all starts of a store: pages of its files stay counted in the group that read
+// One group serves all trials of a store: pages of its files stay counted in the group that read
 // them first, so a new group would find them in memory for nothing (memory ownership in
 // Documentation/admin-guide/cgroup-v2.rst of Linux).
 
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
-import { atExit } from "./at-exit.ts";
 import { isRunning } from "./data-dir.ts";
+import { removeAtEnd } from "./reaper.ts";
+import { tryRemove } from "./resources.ts";
 import { UsageError } from "./usage.ts";
 
 const ROOT = "/sys/fs/cgroup";
-/** Tells the process that systemd has started it with a subtree of its own. */
-const DELEGATED = "RINGBENCH_DELEGATED";
 
 /** Files of a group, by the version of the interface. */
 interface Version {
@@ -33,11 +30,11 @@ interface Version {
 const GROUP_NAME = /^ringbench-(\d+)-\d+/;
 
 /** Leaf for the processes that may not stay in a group with others below it. */
-const LEAF = "ringbench-runner";
+export const RUNNER_GROUP = "ringbench-runner";
 
 function versionTwo(): Version | undefined {
   // An earlier command may have moved the shell into the leaf.
-  const own = ownGroup("")?.replace(new RegExp(`/${LEAF}$`), "/");
+  const own = ownGroup("")?.replace(new RegExp(`/${RUNNER_GROUP}$`), "/");
   if (own === undefined) return undefined;
   const parent = [path.join(ROOT, own), path.join(ROOT, "unified", own)].find((dir) =>
     readText(path.join(dir, "cgroup.controllers")).split(/\s/).includes("memory"),
@@ -45,7 +42,9 @@ function versionTwo(): Version | undefined {
   if (parent === undefined || !isWritable(parent)) return undefined;
   return {
     parent,
-    ...{ limit: "memory.max", peak: "memory.peak", events: "memory.events" },
+    limit: "memory.max",
+    peak: "memory.peak",
+    events: "memory.events",
     noSwap: () => ({ "memory.swap.max": "0" }),
   };
 }
@@ -59,7 +58,8 @@ function versionOne(): Version | undefined {
   }
   return {
     parent,
-    ...{ limit: "memory.limit_in_bytes", peak: "memory.max_usage_in_bytes" },
+    limit: "memory.limit_in_bytes",
+    peak: "memory.max_usage_in_bytes",
     events: "memory.oom_control",
     noSwap: (bytes) => ({ "memory.swappiness": "0", "memory.memsw.limit_in_bytes": `${bytes}` }),
   };
@@ -77,17 +77,22 @@ function ownGroup(controller: string): string | undefined {
   return undefined;
 }
 
-/** Found once, since finding it moves this process to another group. */
-let version: Version | undefined;
-
+/** Finds where this process may create groups as it is, without moving to another group. */
 function ownVersion(): Version | undefined {
-  version ??= delegatedVersion() ?? versionOne();
-  return version;
+  const found = versionTwo();
+  if (found === undefined) return versionOne();
+  const enabled = readText(path.join(found.parent, "cgroup.subtree_control"));
+  return enabled.split(/\s/).includes("memory") ? found : undefined;
+}
+
+/** Returns this process's group of version 2, if that is writable and has the memory controller. */
+export function findDelegatedGroup(): string | undefined {
+  return versionTwo()?.parent;
 }
 
 /**
  * Whether this process may make groups; `explainNoLimit` says why not. Removes those of runs
- * that were killed, which nobody else would do.
+ * that were killed together with their reaper.
  *
  * @param found where groups are made; the default is what this process may use
  */
@@ -102,12 +107,12 @@ export function checkCanLimitMemory(): void {
   throw new UsageError(hasControlGroups() ? NO_DELEGATION : NO_CONTROL_GROUPS);
 }
 
-let made = 0;
+let created = 0;
 
 export class MemoryGroup {
   readonly #version: Version;
   readonly #dir: string;
-  readonly #forget: () => void;
+  readonly #release: () => void;
   #limitBytes = Number.POSITIVE_INFINITY;
 
   /** Throws UsageError where this process may not make groups. */
@@ -115,9 +120,8 @@ export class MemoryGroup {
     const found = ownVersion();
     if (found === undefined) throw new UsageError(explainNoLimit());
     this.#version = found;
-    this.#dir = path.join(found.parent, `ringbench-${process.pid}-${made++}`);
-    fs.mkdirSync(this.#dir);
-    this.#forget = atExit(() => removeGroup(this.#dir));
+    this.#dir = createGroup(found.parent);
+    this.#release = removeAtEnd({ kind: "controlGroup", path: this.#dir });
     this.limit(limitBytes);
   }
 
@@ -133,10 +137,10 @@ export class MemoryGroup {
     this.#limitBytes = bytes;
   }
 
-  /** Words that start a program within the group: it is in there before it opens a file. */
-  enter(words: readonly string[]): string[] {
+  /** Returns the command that starts a program within the group, before it opens any file. */
+  enter(command: readonly string[]): string[] {
     const within = 'echo $$ > "$0" && exec "$@"';
-    return ["/bin/sh", "-c", within, procsOf(this.#dir), ...words];
+    return ["/bin/sh", "-c", within, procsOf(this.#dir), ...command];
   }
 
   /** Takes a process in, and all that it starts from then on. */
@@ -159,7 +163,7 @@ export class MemoryGroup {
 
   /** Removes the group; the kernel may take a moment to let go processes that have ended. */
   close(): void {
-    if (removeGroup(this.#dir)) this.#forget();
+    if (removeGroup(this.#dir)) this.#release();
   }
 }
 
@@ -207,123 +211,13 @@ const NO_CONTROL_GROUPS =
 
 const NO_DELEGATION =
   "a memory limit needs a control group, and this process may not create one: " +
-  "leave `memory` out, or run the experiment with `ringbench run`, which can ask systemd for one " +
-  "(docs/platforms.md)";
+  "leave `memory` out, or run the experiment with `ringbench run`, which can get one; " +
+  "docs/benchmarking.md says what a program needs";
 
 const NO_PERMISSION =
   "a limit of memory needs a control group, and this process may not make one: run it as root, " +
   "or log in where systemd serves users, so that `systemd-run --user --scope true` works; " +
   "a container must be started with writable groups, as docs/container.md shows";
-
-/**
- * The own subtree of version 2, if it has memory to give. Processes leave its root for a leaf, as a
- * group with processes cannot limit others below it. That is done only where all of them belong to
- * this command, as in a container or a scope of its own, and never to a whole session.
- */
-function delegatedVersion(): Version | undefined {
-  const found = versionTwo();
-  if (found === undefined) return undefined;
-  const { parent } = found;
-  const control = path.join(parent, "cgroup.subtree_control");
-  if (readText(control).split(/\s/).includes("memory")) return found;
-  const own = ancestors();
-  if (!idsIn(parent).every((id) => own.has(id))) return undefined;
-  const leaf = path.join(parent, LEAF);
-  try {
-    fs.mkdirSync(leaf, { recursive: true });
-    for (const id of idsIn(parent)) moveTo(leaf, id);
-    fs.writeFileSync(control, "+memory");
-    return found;
-  } catch {
-    return undefined;
-  }
-}
-
-function idsIn(group: string): string[] {
-  return readText(procsOf(group)).split("\n").filter(Boolean);
-}
-
-function moveTo(group: string, id: string): void {
-  try {
-    fs.writeFileSync(procsOf(group), id);
-  } catch (error) {
-    // The process has ended meanwhile.
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
-}
-
-/** This process and all that it descends from. */
-function ancestors(): ReadonlySet<string> {
-  const ids = new Set<string>();
-  for (let id = String(process.pid); Number(id) > 0 && !ids.has(id); ) {
-    ids.add(id);
-    id = /^PPid:\s+(\d+)/m.exec(readText(`/proc/${id}/status`))?.[1] ?? "0";
-  }
-  return ids;
-}
-
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
-
-/**
- * Starts this command again, and resolves to the exit code of the new process.
- *
- * @param startedBy returns the words that start the given ones
- * @param mark variable by which the new process knows of it
- */
-async function startAgain(
-  startedBy: (words: readonly string[]) => readonly string[],
-  mark: string,
-): Promise<number | undefined> {
-  const own = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const [program, ...words] = startedBy(own);
-  const env = { ...process.env, [mark]: "1" };
-  const child = spawn(program!, words, { stdio: "inherit", env });
-  // A signal to this process alone must not leave the other one behind.
-  const pass = (signal: NodeJS.Signals) => void child.kill(signal);
-  for (const signal of SIGNALS) process.on(signal, pass);
-  const [code] = await once(child, "exit");
-  for (const signal of SIGNALS) process.off(signal, pass);
-  return code ?? undefined;
-}
-
-/**
- * Starts this command again under systemd with a subtree of its own, where that is the way to one.
- * Resolves to the exit code of the new process, or to undefined if there is no need or no way.
- */
-export async function startDelegated(): Promise<number | undefined> {
-  if (process.env[DELEGATED] !== undefined || canLimitMemory()) return undefined;
-  if (!hasControlGroups()) return undefined;
-  const isRoot = process.getuid?.() === 0;
-  const scope = [...(isRoot ? [] : ["--user"]), "--scope", "--quiet", "-p", "Delegate=yes", "--"];
-  if (spawnSync("systemd-run", [...scope, "true"], { stdio: "ignore" }).status !== 0) {
-    return undefined;
-  }
-  return (await startAgain((words) => ["systemd-run", ...scope, ...words], DELEGATED)) ?? 1;
-}
-
-/** Tells the process that it was started within a group. */
-const LIMITED = "RINGBENCH_LIMITED";
-
-/** Whether this whole process has a limit, by `startWithin`. */
-export function isLimited(): boolean {
-  return process.env[LIMITED] !== undefined;
-}
-
-/** Whether another process with the same arguments has started this one, by `startAgain`. */
-export function isRestarted(): boolean {
-  return isLimited() || process.env[DELEGATED] !== undefined;
-}
-
-/**
- * Starts this command again within a group, since the memory that a process has already would not
- * count. Resolves to the exit code of the new process, and rejects if its limit has ended it.
- */
-export async function startWithin(group: MemoryGroup): Promise<number> {
-  const code = await startAgain((words) => group.enter(words), LIMITED);
-  const why = code === undefined ? group.whyKilled() : undefined;
-  if (why !== undefined) throw new Error(why);
-  return code ?? 1;
-}
 
 function procsOf(dir: string): string {
   return path.join(dir, "cgroup.procs");
@@ -338,12 +232,20 @@ function removeLeftovers(parent: string): void {
 
 /** Returns whether it is gone: a process in it may have yet to end. */
 function removeGroup(dir: string): boolean {
-  try {
-    fs.rmdirSync(dir);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ENOENT";
+  return tryRemove({ kind: "controlGroup", path: dir });
+}
+
+/** Skips names that are taken: each thread of a process counts for itself. */
+function createGroup(parent: string): string {
+  for (;;) {
+    const dir = path.join(parent, `ringbench-${process.pid}-${created++}`);
+    try {
+      fs.mkdirSync(dir);
+      return dir;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+    }
   }
-  return true;
 }
 
 function isWritable(dir: string): boolean {

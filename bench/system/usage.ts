@@ -20,6 +20,9 @@ export interface WarningSink {
   warn(line: string): void;
 }
 
+/** Receives what a worker process or thread writes, in chunks that need not be complete lines. */
+export type OnOutput = (stream: "stdout" | "stderr", text: string) => void;
+
 /** An error in the user's input; the message is one line. */
 export class UsageError extends Error {
   constructor(message: string) {

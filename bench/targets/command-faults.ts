@@ -56,7 +56,6 @@ class CommandFaults extends ScheduledFaults {
     if (signal.aborted) return;
     signal.addEventListener("abort", this.#onAbort);
     this.#forget = atExit(() => {
-      for (const command of this.#running) command.kill();
       for (const { undo } of this.#left()) startAlone(undo!);
     });
     super.begin(faults);
@@ -72,6 +71,7 @@ class CommandFaults extends ScheduledFaults {
     const { run, forMs } = fault;
     this.#hurting.add(fault);
     const command = new RunningCommand(run!, this.#parts);
+    command.tieToProcess();
     this.#running.add(command);
     try {
       await command.ended;

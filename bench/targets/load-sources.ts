@@ -6,6 +6,7 @@ import { Generators, type GeneratorThreads } from "../agents/generators.ts";
 import type { LoadPlace } from "../agents/protocol.ts";
 import { type MeasureShared, namedWorkload } from "../measure/shared-workload.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
+import type { OnOutput } from "../system/usage.ts";
 
 export interface LoadSources {
   /** Undefined if this thread sends everything, and so can tell which reads are stale. */
@@ -20,6 +21,7 @@ interface Senders {
   readonly threads?: GeneratorThreads | undefined;
   /** Files of the certificate for a running cluster. */
   readonly tls?: string | undefined;
+  readonly onOutput?: OnOutput | undefined;
 }
 
 /**
@@ -28,7 +30,7 @@ interface Senders {
  * @param place undefined for an engine, which only threads of this process can use.
  */
 export async function startLoadSources(
-  { run: { cores, engine }, agents: others, threads, tls }: Senders,
+  { run: { cores, engine }, agents: others, threads, tls, onOutput }: Senders,
   place: LoadPlace | undefined,
 ): Promise<LoadSources> {
   if (others === undefined && cores === undefined) return { end: async () => {} };
@@ -40,7 +42,7 @@ export async function startLoadSources(
     };
   }
   const { startLocalAgents } = await import("../agents/local-agents.ts");
-  const local = others === undefined ? await startLocalAgents(cores!, tls) : undefined;
+  const local = others === undefined ? await startLocalAgents(cores!, tls, onOutput) : undefined;
   const agents = others ?? local!.agents;
   return {
     measure: (options, shared) =>

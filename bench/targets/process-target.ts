@@ -35,7 +35,6 @@ import {
   untilWhole,
 } from "../stores/process-cluster.ts";
 import { remoteClusterModule } from "../stores/remote-cluster.ts";
-import { atExit } from "../system/at-exit.ts";
 import { MemoryGroups } from "../system/memory-group.ts";
 import { judgedCluster } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
@@ -200,8 +199,7 @@ class RealFaults extends ScheduledFaults {
 // Nodes started for a measurement: processes on this machine with their data in a new folder, which
 // is removed afterwards.
 //
-//  I1. No node outlives `close`, or this process, however it ends. The exception is a node that is
-//  paused when this process is killed: it ends when it continues, or the next experiment ends it.
+//  I1. No node outlives `close`, or this process, however it ends.
 
 const WAIT_MS = 20;
 
@@ -221,7 +219,6 @@ class StartedCluster {
   /** Process ids of the started nodes, by name. */
   readonly #pids = new Map<string, number>();
   #isClosing = false;
-  readonly #forget: () => void;
 
   private constructor(dir: string, { timer, links, groups }: NodeWorld) {
     this.#dir = dir;
@@ -229,9 +226,6 @@ class StartedCluster {
     this.#links = links;
     this.#groups = groups;
     this.#parent = { isTied: true, groups, ...(links && { envOf: (id) => links.envOf(id) }) };
-    this.#forget = atExit(() => {
-      for (const id of this.#pids.keys()) this.#signal(id, "SIGKILL");
-    });
   }
 
   /**
@@ -354,7 +348,6 @@ class StartedCluster {
     await stopAll(this.#dir, (ms) => this.#sleep(ms), "SIGKILL");
     await this.#links?.close();
     this.#groups.close();
-    this.#forget();
   }
 
   /** Sends a change of the ring to any running node. */

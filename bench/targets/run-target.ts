@@ -29,6 +29,7 @@ import type { StalenessOracle } from "../staleness/oracle.ts";
 import type { Credentials } from "../stores/cluster-clients.ts";
 import { loadMeasured } from "../stores/measured-engine.ts";
 import type { DataDir } from "../system/data-dir.ts";
+import type { OnOutput } from "../system/usage.ts";
 import { startLoadSources } from "./load-sources.ts";
 
 /** Parts for a target in real time. */
@@ -44,6 +45,8 @@ export interface RunTargetParts {
   readonly watch: Watch;
   /** Tells the user one line. */
   readonly warn: (line: string) => void;
+  /** Receives the output of local agents. */
+  readonly onOutput?: OnOutput | undefined;
   /** Send the load of a running cluster instead of this process. */
   readonly agents?: Agents | undefined;
   /** Send the load of an engine beside this thread, for one target after the other. */
@@ -213,7 +216,7 @@ export interface KeptStore {
 
 export function keptTarget(
   { module, place }: KeptStore,
-  parts: OpenedParts & Pick<RunTargetParts, "tls">,
+  parts: OpenedParts & Pick<RunTargetParts, "tls" | "onOutput">,
 ): RunTarget {
   const { fill, ...others } = openedTarget(module, parts);
   // A module of a running store is one connection, which does not come back once it is closed.
@@ -225,7 +228,10 @@ export function keptTarget(
   return {
     ...opened,
     measure: async (options, shared, run) => {
-      const { measure, end } = await startLoadSources({ run, tls: parts.tls }, place);
+      const { measure, end } = await startLoadSources(
+        { run, tls: parts.tls, onOutput: parts.onOutput },
+        place,
+      );
       return measure!(options, shared).finally(end);
     },
   };

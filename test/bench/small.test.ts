@@ -8,8 +8,8 @@ import { captureEnvironment, environmentChecks } from "../../bench/doctor/enviro
 import { measureClock, SparseClock } from "../../bench/measure/clock.ts";
 import { judgeLateness } from "../../bench/measure/lateness.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../bench/spec/numbers.ts";
+import { childEnvironment } from "../../bench/system/child-environment.ts";
 import { DataDir } from "../../bench/system/data-dir.ts";
-import { offerHugePages } from "../../bench/system/huge-pages.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { resultSchema } from "../../reports/model/result.ts";
 import { VirtualTime } from "./virtual-time.ts";
@@ -114,8 +114,7 @@ describe("environment", () => {
 test("processes are started with huge pages, unless the user has said otherwise", () => {
   const offered = (given?: string) => {
     const environment = given === undefined ? {} : { GLIBC_TUNABLES: given };
-    offerHugePages(environment);
-    return environment.GLIBC_TUNABLES;
+    return childEnvironment(environment).GLIBC_TUNABLES;
   };
   expect(offered()).toBe("glibc.malloc.hugetlb=1");
   expect(offered("glibc.malloc.hugetlb=0")).toBe("glibc.malloc.hugetlb=0");

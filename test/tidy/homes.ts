@@ -62,7 +62,11 @@ const RUNNER: Home = {
 };
 const LIMITS: Home = {
   path: "bench/system/memory-group.ts",
-  reason: "tells the kernel by its files, and asks systemd to start the command anew",
+  reason: "configures control groups through their files",
+};
+const RESTART: Home = {
+  path: "bench/cli/restart.ts",
+  reason: "moves the command to a control group, or restarts it in one",
 };
 const MICRO_THREADS: Home = {
   path: "bench/micro/threads.ts",
@@ -117,6 +121,7 @@ export const BANS: readonly Ban[] = [
       "take timers from outside (bench/measure/timer.ts has the real ones); tests wait for events",
     homes: [
       { path: "bench/measure/timer.ts", reason: "the one real timer" },
+      { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
       {
         path: "engines/storage/machine.ts",
         reason: "lets others have a turn during long reads and jobs, which are synchronous",
@@ -214,6 +219,7 @@ export const BANS: readonly Ban[] = [
       { path: "bench/cli/commands/sim/thread.ts", reason: "writes new files only" },
       { path: "bench/fault-suite/", reason: "makes stores to damage" },
       LIMITS,
+      RESTART,
       PROCESSES,
       { path: "bench/stores/served/", reason: "makes its files anew whenever a server starts" },
     ],
@@ -284,7 +290,8 @@ export const BANS: readonly Ban[] = [
       { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
       { path: "bench/stores/served/cassandra-programs.ts", reason: "lets Maven download them" },
       RUNNER,
-      LIMITS,
+      RESTART,
+      { path: "bench/system/reaper.ts", reason: "only another process can clean up after kill -9" },
     ],
   },
   {

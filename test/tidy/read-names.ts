@@ -21,6 +21,7 @@ export function readNames(file: SourceFile): NameFact[] {
       const target = node.arguments[0];
       if (target === undefined || !is.isStringLiteral(target)) add("import()", node);
     }
+    for (const name of readProcessEffects(node)) add(name, node);
     if (is.isVariableDeclaration(node) && node.initializer !== undefined) {
       const name = dottedName(node.initializer);
       const members = name === undefined ? [] : (patternNames(node.name) ?? []);
@@ -36,6 +37,34 @@ export function readNames(file: SourceFile): NameFact[] {
     return false;
   });
   return found;
+}
+
+const LISTENS = /^process\.(?:on|once|addListener|prependListener|prependOnceListener)$/;
+const MUTATES = /^(?:Object\.(?:assign|defineProperty)|Reflect\.(?:set|deleteProperty))$/;
+
+/** Names two things that a dotted name does not show: `process.on(signal)` and `process.env =`. */
+function readProcessEffects(node: Node): string[] {
+  let written: Node | undefined;
+  if (is.isCallExpression(node)) {
+    const callee = dottedName(node.expression) ?? "";
+    const [first] = node.arguments;
+    if (LISTENS.test(callee) && first !== undefined) {
+      // An event that is not a literal may be a signal.
+      return is.isStringLiteral(first) && !first.text.startsWith("SIG")
+        ? []
+        : ["process.on(signal)"];
+    }
+    if (MUTATES.test(callee)) written = first;
+  }
+  if (is.isDeleteExpression(node)) written = node.expression;
+  if (is.isBinaryExpression(node)) {
+    const { kind } = node.operatorToken;
+    const assigns = kind >= SyntaxKind.FirstAssignment && kind <= SyntaxKind.LastAssignment;
+    if (assigns) written = node.left;
+  }
+  if (written !== undefined && is.isElementAccessExpression(written)) written = written.expression;
+  const name = written && dottedName(written);
+  return /^process\.env(?:\.|$)/.test(name ?? "") ? ["process.env ="] : [];
 }
 
 /** False for a name that is declared, or that belongs to something else. */

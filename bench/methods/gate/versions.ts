@@ -5,7 +5,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { parseResult } from "../../../reports/index.ts";
 import { atExit } from "../../system/at-exit.ts";
+import { childEnvironment } from "../../system/child-environment.ts";
 import { DataDir, leftoverDataDirs } from "../../system/data-dir.ts";
+import { killAtEnd } from "../../system/reaper.ts";
 import { GateError } from "./gate-error.ts";
 import { type RunSet, runSetOf } from "./run-set.ts";
 
@@ -207,7 +209,7 @@ async function measure(
   words: readonly string[],
 ): Promise<RunSet | undefined> {
   const { dir, signal } = options;
-  const env = { ...process.env, ...options.env };
+  const env = { ...childEnvironment(), ...options.env };
   const bound = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
   const program = options.program ?? path.join(import.meta.dirname, "../../cli", MAIN);
   const command = [...bound, process.execPath, program, ...words, "--json"];
@@ -256,7 +258,7 @@ export async function runChild(
   };
   if (signal.aborted) stop();
   signal.addEventListener("abort", stop);
-  const forget = atExit(stop);
+  killAtEnd(child, "group");
   let [out, err] = ["", ""];
   child.stdin.end();
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -272,7 +274,6 @@ export async function runChild(
     });
   } finally {
     signal.removeEventListener("abort", stop);
-    forget();
   }
 }
 

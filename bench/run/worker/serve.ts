@@ -1,5 +1,5 @@
-// The other end of a process that stands still: serves one request at a time, and does nothing in
-// between. It ends when the runner is gone.
+// The worker's side of a suspended process: it serves one request at a time, and does nothing
+// in between. It ends when the runner is gone.
 
 import module from "node:module";
 import type { Answer, Request, RequestMap } from "./messages.ts";
@@ -10,8 +10,8 @@ export type Handlers<Requests extends RequestMap<Requests>> = {
   ) => Promise<Requests[Kind]["answer"]>;
 };
 
-/** What the runner has given to this process with its start. */
-export function taskOf<Task>(): Task {
+/** Returns the task with which the runner has started this process. */
+export function readTask<Task>(): Task {
   return JSON.parse(process.argv[2]!) as Task;
 }
 
@@ -41,8 +41,8 @@ export function serveRequests<Requests extends RequestMap<Requests>>(
   process.on("disconnect", () => process.exit());
 }
 
-/** Tells the runner something while a request is under way. */
-export function tell(note: unknown): void {
+/** Sends the runner a note while a request is in progress. */
+export function sendNote(note: unknown): void {
   send({ kind: "note", note });
 }
 

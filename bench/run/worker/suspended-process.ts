@@ -1,4 +1,4 @@
-// The runner's side of a process that stands still except while it is asked.
+// The runner's side of a worker process that is suspended except while it serves a request.
 //
 //  I1. After its first request the process is stopped, with all threads of its engine, whenever no
 //      request is under way.
@@ -8,12 +8,13 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
-import { atExit } from "../../system/at-exit.ts";
+import { childEnvironment } from "../../system/child-environment.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import type { Answer, RequestMap, ToldError } from "./messages.ts";
-import type { Watchman } from "./watchman.ts";
+import { killAtEnd } from "../../system/reaper.ts";
+import type { OnOutput } from "../../system/usage.ts";
+import type { Answer, RequestMap, SerializedError } from "./messages.ts";
 
-const COMPLAINT_LINES = 3;
+const STDERR_LINES = 3;
 
 /** The process ended while it had work, for example because it reached the limit of its memory. */
 class ProcessEnded extends Error {
@@ -23,45 +24,46 @@ class ProcessEnded extends Error {
   }
 }
 
-interface StillProcessOptions {
+interface SuspendedProcessOptions {
   /** Limits the memory; the default is no limit. */
   readonly group?: MemoryGroup | undefined;
-  readonly watchman: Watchman;
+  readonly onOutput?: OnOutput | undefined;
 }
 
-export class StillProcess<Requests extends RequestMap<Requests>> {
+export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   readonly #child: ChildProcess;
-  readonly #options: StillProcessOptions;
+  readonly #options: SuspendedProcessOptions;
   readonly #gone: Promise<void>;
   #onAnswer: (answer: Answer) => void = () => {};
   #end: Error | undefined;
-  #complaints = "";
+  #stderrTail = "";
 
-  /** @param entry module that serves the requests; it gets its task by `taskOf`. */
-  constructor(entry: URL, task: object, options: StillProcessOptions) {
+  /** @param entry module that serves the requests; it gets its task by `readTask`. */
+  constructor(entry: URL, task: object, options: SuspendedProcessOptions) {
     this.#options = options;
-    const words = [process.execPath, fileURLToPath(entry), JSON.stringify(task)];
-    const [program, ...rest] = options.group?.enter(words) ?? words;
-    // A group of its own, so that Ctrl-C reaches the runner alone, which then ends this process.
-    const child = spawn(program!, rest, {
-      ...{ stdio: ["ignore", "pipe", "pipe", "ipc"], detached: true, serialization: "advanced" },
+    // The worker gets none of this process's flags; NODE_OPTIONS is the way to pass it some.
+    const command = [process.execPath, fileURLToPath(entry), JSON.stringify(task)];
+    const [program, ...args] = options.group?.enter(command) ?? command;
+    const child = spawn(program!, args, {
+      stdio: ["ignore", "pipe", "pipe", "ipc"],
+      // A group of its own, so that Ctrl-C reaches the runner alone, which then ends this process.
+      detached: true,
+      serialization: "advanced",
+      env: childEnvironment(),
     });
     this.#child = child;
-    const forget = atExit(() => void child.kill("SIGKILL"));
-    if (child.pid !== undefined) options.watchman.watch(child.pid);
-    // For those who try an engine of their own.
-    const hear = (text: string) => void process.stderr.write(text);
-    child.stdout!.setEncoding("utf8").on("data", hear);
+    killAtEnd(child, "group");
+    child.stdout!.setEncoding("utf8").on("data", (text: string) => {
+      options.onOutput?.("stdout", text);
+    });
     child.stderr!.setEncoding("utf8").on("data", (text: string) => {
-      this.#complaints = (this.#complaints + text).slice(-4096);
-      hear(text);
+      this.#stderrTail = (this.#stderrTail + text).slice(-4096);
+      options.onOutput?.("stderr", text);
     });
     child.on("message", (answer: Answer) => this.#onAnswer(answer));
     child.on("error", (error) => this.#fail(error.message));
     this.#gone = new Promise((resolve) => {
       child.on("close", (code, signal) => {
-        forget();
-        options.watchman.forget(child.pid!);
         this.#fail(signal === null ? `exit code ${code}` : signal);
         resolve();
       });
@@ -84,7 +86,7 @@ export class StillProcess<Requests extends RequestMap<Requests>> {
         this.#onAnswer = (answer) => {
           if (answer.kind === "note") onNote(answer.note);
           else if (answer.kind === "done") resolve(answer.answer);
-          else reject(errorOf(answer.error));
+          else reject(restoreError(answer.error));
         };
         this.#child.send({ kind, ask }, (error) => {
           // A process that has ended says why when it closes.
@@ -112,7 +114,7 @@ export class StillProcess<Requests extends RequestMap<Requests>> {
   #fail(how: string): void {
     if (this.#end !== undefined) return;
     const overLimit = how === "SIGKILL" ? this.#options.group?.whyKilled() : undefined;
-    const lines = this.#complaints.trim().split("\n").slice(-COMPLAINT_LINES).join("; ");
+    const lines = this.#stderrTail.trim().split("\n").slice(-STDERR_LINES).join("; ");
     this.#finish(overLimit ?? `its process ended: ${how}${lines === "" ? "" : `; ${lines}`}`);
   }
 
@@ -124,8 +126,8 @@ export class StillProcess<Requests extends RequestMap<Requests>> {
   }
 }
 
-/** Makes the error anew, since a message between processes has no classes. */
-function errorOf({ code, message, file, offset }: ToldError): Error {
+/** Recreates the error, since a message between processes has no classes. */
+function restoreError({ code, message, file, offset }: SerializedError): Error {
   if (code?.startsWith("ENGINE_")) {
     const place = {
       ...(file === undefined ? {} : { file }),

@@ -1,5 +1,5 @@
-// Executes a start in a process of its own, which inherits no compiled code, memory or garbage of
-// those before it. It takes turns with those beside it, and stands still in between.
+// Executes a trial in a process of its own, which inherits no compiled code, memory or garbage of
+// those before it. It alternates with concurrent trials in time slices, and is suspended between.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
@@ -8,10 +8,9 @@ import { DataDir } from "../../system/data-dir.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
 import { makeCold } from "../cold.ts";
 import type { RunObserver } from "../execute-run.ts";
-import { StillProcess } from "./suspended-process.ts";
+import { SuspendedProcess } from "./suspended-process.ts";
 import type { Turns } from "./time-slices.ts";
 import { passOn, type RunNote, type ServedStart, type StartRequests } from "./trial-messages.ts";
-import { Watchman } from "./watchman.ts";
 
 interface ApartOptions {
   readonly turns: Turns;
@@ -44,19 +43,21 @@ export async function* executeApart(
   observer: RunObserver,
   { turns, dataParent, group: given, limitMs }: ApartOptions,
 ): AsyncGenerator<Row, void, undefined> {
-  const { signal } = observer;
+  const { signal, onOutput } = observer;
   const { memoryBytes } = start.runs[0]!;
   const own = given === undefined ? groupFor(memoryBytes, start.kept) : undefined;
-  const watchman = new Watchman();
   // Removed here, however the process ends.
   const dataDir = new DataDir(dataParent);
   const task: ServedStart = { start, dataParent: dataDir.path };
-  const process = new StillProcess<StartRequests>(CHILD, task, { watchman, group: given ?? own });
+  const worker = new SuspendedProcess<StartRequests>(CHILD, task, {
+    group: given ?? own,
+    onOutput,
+  });
   const { isSample = false } = start;
-  const interrupt = () => (isSample ? void process.kill() : process.interrupt());
+  const interrupt = () => (isSample ? void worker.kill() : worker.interrupt());
   signal.addEventListener("abort", interrupt);
   const cancel =
-    limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void process.kill());
+    limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void worker.kill());
   // Several generators cannot be paused together, and one of them is compared with several. Nor can
   // the server of a database. Runs that wait for compactions are no matter of speed.
   const isWhole = start.runs.some(({ cores, store, waitForCompactions }) => {
@@ -66,7 +67,7 @@ export async function* executeApart(
     for (let rows = 0; !isSample || rows < start.runs.length; rows++) {
       const { row } = await turns.take(async (isAlone) => {
         const ask = { isAlone: isAlone || isWhole };
-        return (await process.ask("next", ask, (note) => passOn(note as RunNote, observer))).done;
+        return (await worker.ask("next", ask, (note) => passOn(note as RunNote, observer))).done;
       });
       if (row === undefined) return;
       yield row;
@@ -74,8 +75,7 @@ export async function* executeApart(
   } finally {
     cancel?.();
     signal.removeEventListener("abort", interrupt);
-    await process.kill();
-    watchman.close();
+    await worker.kill();
     dataDir.close();
     own?.close();
   }

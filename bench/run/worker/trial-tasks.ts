@@ -1,19 +1,21 @@
-// Executes a start on an engine in a process of its own, a run or a slice of it for each request.
+// Executes a trial on an engine in a process of its own, a run or a slice of it for each request.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { executeStart } from "../execute-run.ts";
-import { serveRequests, taskOf, tell } from "./serve.ts";
+import { readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
 import { type ServedStart, type StartRequests, tellingObserver } from "./trial-messages.ts";
 
-const { start, dataParent } = taskOf<ServedStart>();
+const { start, dataParent } = readTask<ServedStart>();
 const interrupt = new AbortController();
 const { signal } = interrupt;
 const slicer = new Slicer(start.kept?.dir ?? dataParent, signal, start.isSample);
 const { time, settle } = slicer;
-const heard = tellingObserver(tell);
+const heard = tellingObserver(sendNote);
 const observer = {
-  ...{ ...heard, signal, progress: slicer.hearing(heard.progress) },
+  ...heard,
+  signal,
+  progress: slicer.hearing(heard.progress),
   // Nobody here knows what a server has left to do.
   ...(start.runs[0]!.store === undefined && { settle }),
 };

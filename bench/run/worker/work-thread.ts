@@ -1,15 +1,16 @@
-// Runs long work of a verb on another thread, so that the verb can react to the user.
+// Runs long work on another thread, so that the caller can react to the user.
 //
-// The verb creates a `WorkThread` from a file that calls `serveTasks`. The thread processes one
+// The caller creates a `WorkThread` from a file that calls `serveTasks`. The thread processes one
 // task at a time, and answers with any number of notes, followed by a result or a failure.
 //
-//  I1. The verb's thread is never blocked by the work, and handles signals at once.
+//  I1. The caller's thread is never blocked by the work, and handles signals at once.
 //  I2. However the thread ends, the current task and all later ones are answered.
 //  I3. A thread in `idle` is running, has no task, and does not keep the process alive.
 
 import assert from "node:assert";
 import { parentPort, Worker } from "node:worker_threads";
-import { Exit } from "../../system/usage.ts";
+import { workerEntry, workerExecArgv } from "../../../engines/threads/worker-entry.ts";
+import { Exit, type OnOutput } from "../../system/usage.ts";
 import { failureOf, ToldFailure, type VerbFailure } from "../failure.ts";
 
 type Order<Task> = { readonly kind: "task"; readonly task: Task } | { readonly kind: "interrupt" };
@@ -19,8 +20,10 @@ type Answer<Note, Result> =
   | { readonly kind: "done"; readonly result: Result }
   | { readonly kind: "failed"; readonly failure: VerbFailure };
 
+const STREAMS = ["stdout", "stderr"] as const;
+
 /**
- * Threads whose task is done. They wait for the next verb or run of this process:
+ * Threads whose task is done. They wait for the next command or run of this process:
  * loading the code again takes longer than many tasks, and a warm thread computes faster.
  */
 const idle = new Set<WorkThread<unknown, unknown, unknown>>();
@@ -29,6 +32,7 @@ export class WorkThread<Task, Note, Result> {
   readonly #worker: Worker;
   readonly #file: string;
   #onAnswer: (answer: Answer<Note, Result>) => void = () => {};
+  #onOutput: OnOutput | undefined;
   #end: VerbFailure | undefined;
 
   /**
@@ -48,7 +52,12 @@ export class WorkThread<Task, Note, Result> {
 
   private constructor(file: URL, outOfMemory: string | undefined) {
     this.#file = file.href;
-    this.#worker = new Worker(file);
+    this.#worker = new Worker(workerEntry(file), { execArgv: workerExecArgv() });
+    for (const stream of STREAMS) {
+      // With the options `stdout` and `stderr`, an idle thread would keep the process alive.
+      const output = this.#worker[stream].unpipe().setEncoding("utf8");
+      output.on("data", (text: string) => this.#onOutput?.(stream, text)).resume();
+    }
     this.#worker.on("message", (answer: Answer<Note, Result>) => this.#onAnswer(answer));
     this.#worker.on("error", (error: NodeJS.ErrnoException) => {
       const isTooBig = error.code === "ERR_WORKER_OUT_OF_MEMORY";
@@ -61,8 +70,15 @@ export class WorkThread<Task, Note, Result> {
    * Rejects with ToldFailure. The previous task must have been answered.
    *
    * @param signal asks the work to end early with a partial result.
+   * @param onOutput receives what the thread prints; without it, that is dropped.
    */
-  run(task: Task, signal?: AbortSignal, onNote?: (note: Note) => void): Promise<Result> {
+  run(
+    task: Task,
+    signal?: AbortSignal,
+    onNote?: (note: Note) => void,
+    onOutput?: OnOutput,
+  ): Promise<Result> {
+    this.#onOutput = onOutput;
     const interrupt = (): void => this.#order({ kind: "interrupt" });
     const answered = new Promise<Result>((resolve, reject) => {
       this.#onAnswer = (answer) => {
@@ -101,7 +117,7 @@ export class WorkThread<Task, Note, Result> {
   }
 }
 
-/** The connection from a task to the verb that requested it. */
+/** The connection from a task to the caller that requested it. */
 interface Asker<Note> {
   readonly signal: AbortSignal;
   tell(note: Note): void;
@@ -119,8 +135,11 @@ export function serveTasks<Task, Note, Result>(
   const execute = async (task: Task): Promise<void> => {
     stop = new AbortController();
     try {
-      answer({ kind: "done", result: await work(task, { signal: stop.signal, tell }) });
+      const result = await work(task, { signal: stop.signal, tell });
+      await flushOutput();
+      answer({ kind: "done", result });
     } catch (error) {
+      await flushOutput();
       answer({ kind: "failed", failure: failureOf(error) });
     }
   };
@@ -128,4 +147,12 @@ export function serveTasks<Task, Note, Result>(
     if (order.kind === "interrupt") stop.abort();
     else void execute(order.task);
   });
+}
+
+/** Resolves when the caller has the thread's output, which travels apart from the answers. */
+async function flushOutput(): Promise<void> {
+  for (const stream of STREAMS) {
+    if (process[stream].writableLength === 0) continue;
+    await new Promise((resolve) => process[stream].write("", resolve));
+  }
 }

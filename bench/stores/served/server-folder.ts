@@ -10,7 +10,8 @@ import { type FolderLock, LOCK_NAME } from "../../../engines/storage/filesystem.
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { atExit } from "../../system/at-exit.ts";
-import { makeFolders, removeFolders } from "../../system/data-dir.ts";
+import { makeFolders } from "../../system/data-dir.ts";
+import { removeFolders } from "../../system/resources.ts";
 import { StoreError } from "../../system/store-error.ts";
 
 /** Lists the servers, and marks the folder as made by ringbench. */

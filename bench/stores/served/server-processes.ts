@@ -11,6 +11,7 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Timer } from "../../measure/timer.ts";
 import { atExit } from "../../system/at-exit.ts";
+import { childEnvironment } from "../../system/child-environment.ts";
 import { MemoryGroups } from "../../system/memory-group.ts";
 import { StoreError } from "../../system/store-error.ts";
 
@@ -79,9 +80,12 @@ export class ServerProcesses {
     const home = path.join(this.#dir, name);
     const log = fs.openSync(path.join(home, "log"), "a");
     const child = spawn("/bin/sh", ["-c", TIED, "sh", ...command], {
-      ...{ stdio: ["pipe", log, log], cwd: home, env: { ...process.env, ...env } },
+      stdio: ["pipe", log, log],
+      cwd: home,
+      env: { ...childEnvironment(), ...env },
       // Ctrl-C is for us alone.
-      ...{ detached: true, ...user },
+      detached: true,
+      ...user,
     });
     fs.closeSync(log);
     this.#children.set(name, child);

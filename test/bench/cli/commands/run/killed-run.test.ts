@@ -1,5 +1,5 @@
-// An experiment that is killed cannot clean up: its nodes end by themselves, and the next one
-// removes what it has left.
+// An experiment that is killed together with its reaper cannot clean up: its nodes end by
+// themselves, and the next one removes what it has left.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -8,6 +8,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { pidOf } from "../../../../../bench/stores/process-cluster.ts";
 import { leftoverDataDirs } from "../../../../../bench/system/data-dir.ts";
+import { listReapers } from "../../../../support/process-tree.ts";
 import { cli } from "../../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -29,42 +30,46 @@ function fileOf(name: string, ...lines: string[]): string {
   return file;
 }
 
-test("kill -9 of an experiment leaves no node, and the next one removes its data", async () => {
-  const endless = fileOf(
-    "endless.yaml",
-    ...["target: processes", "engine: memory", "cluster: {nodes: 2}"],
-    "workload: {name: workloadc, records: 50, time: 1h}",
-  );
-  const out = path.join(dir, "endless");
-  const run = spawn(process.execPath, [MAIN, "run", endless, "--out", out], {
-    stdio: ["ignore", "ignore", "pipe"],
-  });
-  let told = "";
-  run.stderr.on("data", (text) => (told += text));
-  await vi.waitFor(() => expect(told).toContain("workloadc ..."), TIMES);
-  const [name] = fs.readdirSync(out).filter((each) => each.startsWith("ringbench-data-"));
-  const cluster = path.join(out, name!, "run");
-  const paused = pidOf(cluster, "n2")!;
-  expect(pidOf(cluster, "n1")).toBeGreaterThan(0);
-  process.kill(paused, "SIGSTOP");
-  const ended = new Promise((resolve) => run.once("exit", resolve));
-  run.kill("SIGKILL");
-  await ended;
-  await vi.waitFor(() => expect(pidOf(cluster, "n1")).toBeUndefined(), TIMES);
-  expect(leftoverDataDirs(dir)).toEqual([path.join(out, name!)]);
+test.runIf(fs.existsSync("/proc/self/stat"))(
+  "kill -9 of an experiment and its reaper leaves no node, and the next one removes its data (needs /proc)",
+  async () => {
+    const endless = fileOf(
+      "endless.yaml",
+      ...["target: processes", "engine: memory", "cluster: {nodes: 2}"],
+      "workload: {name: workloadc, records: 50, time: 1h}",
+    );
+    const out = path.join(dir, "endless");
+    const run = spawn(process.execPath, [MAIN, "run", endless, "--out", out], {
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    let told = "";
+    run.stderr.on("data", (text) => (told += text));
+    await vi.waitFor(() => expect(told).toContain("workloadc ..."), TIMES);
+    const [name] = fs.readdirSync(out).filter((each) => each.startsWith("ringbench-data-"));
+    const cluster = path.join(out, name!, "run");
+    const paused = pidOf(cluster, "n2")!;
+    expect(pidOf(cluster, "n1")).toBeGreaterThan(0);
+    process.kill(paused, "SIGSTOP");
+    const ended = new Promise((resolve) => run.once("exit", resolve));
+    for (const pid of listReapers(run.pid!)) process.kill(pid, "SIGKILL");
+    run.kill("SIGKILL");
+    await ended;
+    await vi.waitFor(() => expect(pidOf(cluster, "n1")).toBeUndefined(), TIMES);
+    expect(leftoverDataDirs(dir)).toEqual([path.join(out, name!)]);
 
-  // One that cannot be locked is no reason to stop.
-  const foreign = path.join(dir, "foreign", "ringbench-data-abcdef");
-  fs.mkdirSync(foreign, { recursive: true });
-  fs.mkdirSync(path.join(dir, "foreign", "LOCK"));
-  fs.writeFileSync(path.join(dir, "foreign", "runs.jsonl"), "");
+    // One that cannot be locked is no reason to stop.
+    const foreign = path.join(dir, "foreign", "ringbench-data-abcdef");
+    fs.mkdirSync(foreign, { recursive: true });
+    fs.mkdirSync(path.join(dir, "foreign", "LOCK"));
+    fs.writeFileSync(path.join(dir, "foreign", "runs.jsonl"), "");
 
-  const workload = "workload: {name: workloadc, records: 9, operations: 9}";
-  const next = fileOf("next.yaml", "engine: memory", workload);
-  const { exit, err } = await cli("run", next, "--out", path.join(dir, "next"));
-  expect(exit).toBe(0);
-  expect(err).toContain("removed what a run that was killed has left: ");
-  expect(pidOf(cluster, "n2")).toBeUndefined();
-  expect(err).toMatch(/cannot remove \S*foreign\S* of a run that was killed: /);
-  expect(leftoverDataDirs(dir)).toEqual([foreign]);
-});
+    const workload = "workload: {name: workloadc, records: 9, operations: 9}";
+    const next = fileOf("next.yaml", "engine: memory", workload);
+    const { exit, err } = await cli("run", next, "--out", path.join(dir, "next"));
+    expect(exit).toBe(0);
+    expect(err).toContain("removed what a run that was killed has left: ");
+    expect(pidOf(cluster, "n2")).toBeUndefined();
+    expect(err).toMatch(/cannot remove \S*foreign\S* of a run that was killed: /);
+    expect(leftoverDataDirs(dir)).toEqual([foreign]);
+  },
+);

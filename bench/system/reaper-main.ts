@@ -1,0 +1,18 @@
+// Removes what a process has left that has died. Its reaper (reaper.ts) sends the list on stdin.
+
+import { json } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Resource, tryRemove } from "./resources.ts";
+
+const RETRY_MS = 50;
+/** A killed process can take many seconds to free its memory, or to finish a sync. */
+const ATTEMPTS = 1200;
+
+const resources = (await json(process.stdin)) as readonly Resource[];
+// Processes go first, since they write to the folders and occupy the control groups.
+for (const each of resources) if (each.kind === "process") tryRemove(each);
+let left = resources.filter(({ kind }) => kind !== "process").reverse();
+for (let attempt = 0; attempt < ATTEMPTS && left.length > 0; attempt++) {
+  if (attempt > 0) await sleep(RETRY_MS);
+  left = left.filter((each) => !tryRemove(each));
+}

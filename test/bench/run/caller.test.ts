@@ -1,0 +1,142 @@
+// What a benchmark does to the program that runs it, and what it leaves when that program dies.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import readline from "node:readline";
+import { fileURLToPath } from "node:url";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
+import { canLimitMemory } from "../../../bench/system/memory-group.ts";
+import { isAlive, listDescendants, listReapers } from "../../support/process-tree.ts";
+import { clusterOf, runOf } from "./runs.ts";
+
+const CALLER = new URL("./caller.ts", import.meta.url);
+const REGISTRY = new URL("../../../engines/registry.ts", import.meta.url);
+
+let dir: string;
+
+beforeEach(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-caller-"));
+});
+
+afterEach(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+function planRun(target: PlannedRun["target"], changes: Partial<PlannedRun>, seconds?: number) {
+  const shape = clusterOf(1, 1, { nodes: { dc1: 2 }, replicas: { dc1: 2 } });
+  const { cluster, ...run } = runOf(shape, { target, clients: 2, ...changes });
+  const length = seconds === undefined ? { operations: 50 } : { operations: 0, seconds };
+  const workload = { ...run.workload, name: "workloadc", records: 50, ...length };
+  return { ...run, workload, ...(target !== "engine" && { cluster }) };
+}
+
+function startCaller(run: object, flags = [fileURLToPath(CALLER)], env: object = {}) {
+  const child = spawn(process.execPath, [...flags, JSON.stringify(run)], {
+    cwd: dir,
+    env: { ...process.env, ...env },
+  });
+  let stderr = "";
+  child.stderr.on("data", (text) => (stderr += text));
+  const lines: string[] = [];
+  const measuring = Promise.withResolvers<void>();
+  readline.createInterface(child.stdout).on("line", (line) => {
+    lines.push(line);
+    if (line === '{"isTimed":true}') measuring.resolve();
+  });
+  const ended = once(child, "close").then(([code, signal]) => ({ code, signal, stderr, lines }));
+  const failed = async () => expect.fail(`it ended early: ${(await ended).stderr}`);
+  return { child, ended, untilMeasuring: () => Promise.race([measuring.promise, failed()]) };
+}
+
+/** Folders of the control groups that the caller has put these processes in. */
+function listGroups(caller: number, pids: readonly number[]): string[] {
+  const own = new RegExp(`^\\d+:([^:]*):(.*/ringbench-${caller}-\\d+)$`, "m");
+  return pids.flatMap((pid) => {
+    const [, controller, group] = own.exec(fs.readFileSync(`/proc/${pid}/cgroup`, "utf8")) ?? [];
+    return group === undefined ? [] : [path.join("/sys/fs/cgroup", controller!, group)];
+  });
+}
+
+type End = "SIGINT" | "SIGKILL" | "abort";
+
+async function expectNothingLeft(run: object, end: End, groupCount = 0): Promise<void> {
+  const { child, ended, untilMeasuring } = startCaller(run);
+  await untilMeasuring();
+  const started = listDescendants(child.pid!);
+  const reapers = listReapers(child.pid!);
+  const workers = started.filter((pid) => !reapers.includes(pid));
+  const groups = listGroups(child.pid!, workers).filter(fs.existsSync);
+  expect(reapers).toHaveLength(1);
+  expect(workers.length).toBeGreaterThan(0);
+  expect(groups).toHaveLength(groupCount);
+  expect(fs.readdirSync(path.join(dir, "results/data"))).toHaveLength(1);
+  if (end === "abort") {
+    child.stdin.end();
+    expect(await ended).toMatchObject({ code: 0, stderr: "" });
+  } else {
+    // Suspended workers cannot notice by themselves that the caller has died.
+    for (const pid of workers) process.kill(pid, "SIGSTOP");
+    child.kill(end);
+    expect(await ended).toMatchObject({ signal: end, stderr: "" });
+  }
+  await expect.poll(() => started.filter(isAlive)).toEqual([]);
+  expect(fs.readdirSync(dir)).toEqual([]);
+  expect(groups.filter(fs.existsSync)).toEqual([]);
+}
+
+const HOUR_SECONDS = 3600;
+const ENDS = ["SIGINT", "SIGKILL", "abort"] as const;
+
+describe.runIf(fs.existsSync("/proc/self/stat"))("nothing is left (needs /proc)", () => {
+  test.each(ENDS)("of an engine after %s", async (end) => {
+    await expectNothingLeft(planRun("engine", {}, HOUR_SECONDS), end);
+  });
+
+  test.runIf(canLimitMemory()).each(ENDS)(
+    "of a memory limit after %s (needs control groups)",
+    async (end) => {
+      await expectNothingLeft(planRun("engine", { memoryBytes: 2 ** 29 }, HOUR_SECONDS), end, 1);
+    },
+  );
+
+  test("of nodes and local agents after SIGINT", async () => {
+    await expectNothingLeft(planRun("processes", { cores: 2 }, HOUR_SECONDS), "SIGINT");
+  });
+});
+
+/** Writes an engine that prints when it is loaded, and returns its path. */
+function writeEngine(): string {
+  const file = path.join(dir, "engine.mjs");
+  const code = `
+    import { loadEngine } from "${REGISTRY}";
+    console.log("flags:", process.execArgv.length);
+    console.log("second line");
+    console.error(process.env.GLIBC_TUNABLES ?? "no tunables");
+    export default { ...(await loadEngine("memory")), name: "talking" };`;
+  fs.writeFileSync(file, code);
+  return file;
+}
+
+test.each([
+  ["engine", "glibc.malloc.hugetlb=1"],
+  ["sim", "no tunables"],
+] as const)(
+  "a worker of target %s gets no flags, and its output is passed on",
+  async (target, tunables) => {
+    const flags = ["--conditions", "test", "--input-type=module", "-e", `import "${CALLER}"`];
+    const env = { NODE_OPTIONS: "--input-type=module", GLIBC_TUNABLES: undefined };
+    const { ended } = startCaller(planRun(target, { engine: writeEngine() }), flags, env);
+    const { code, stderr, lines } = await ended;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+    const events = lines.map((line) => JSON.parse(line));
+    const read = (name: string) =>
+      events.flatMap(({ stream, text }) => (stream === name ? text : []));
+    expect(read("stdout").join("")).toBe("flags: 0\nsecond line\n");
+    expect(read("stderr").join("")).toBe(`${tunables}\n`);
+    expect(events.at(-1)).toHaveProperty("engine");
+  },
+);

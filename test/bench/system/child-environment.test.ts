@@ -1,0 +1,17 @@
+import { expect, test } from "vitest";
+import { childEnvironment } from "../../../bench/system/child-environment.ts";
+
+test("children get the caller's variables, except those that would break or slow them", () => {
+  const given = Object.freeze({
+    HOME: "/data",
+    NODE_OPTIONS: "--input-type module --max-semi-space-size=64",
+    NODE_V8_COVERAGE: "coverage",
+    WATCH_REPORT_DEPENDENCIES: "1",
+  });
+  expect(childEnvironment(given)).toEqual({
+    HOME: "/data",
+    NODE_OPTIONS: " --max-semi-space-size=64",
+    NODE_V8_COVERAGE: "",
+    GLIBC_TUNABLES: "glibc.malloc.hugetlb=1",
+  });
+});

@@ -1,0 +1,79 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { DataDir } from "../../../bench/system/data-dir.ts";
+import { isAlive, listDescendants, listReapers } from "../../support/process-tree.ts";
+
+const SYSTEM = new URL("../../../bench/system/", import.meta.url).href;
+
+let dir: string;
+
+beforeEach(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-reaper-test-"));
+});
+
+afterEach(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+/** Runs the code, and kills its process. Resolves when all that it has started has ended too. */
+async function runAndKill(code: string): Promise<void> {
+  const program = `
+    import { spawn } from "node:child_process";
+    import fs from "node:fs";
+    import { DataDir } from "${SYSTEM}data-dir.ts";
+    import { killAtEnd, removeAtEnd } from "${SYSTEM}reaper.ts";
+    ${code}
+    console.log("ready");
+    process.stdin.resume();`;
+  const caller = spawn(process.execPath, ["--input-type=module", "-e", program], {
+    cwd: dir,
+    stdio: ["pipe", "pipe", "inherit"],
+  });
+  await once(caller.stdout, "data");
+  const started = listDescendants(caller.pid!);
+  expect(listReapers(caller.pid!)).toHaveLength(1);
+  caller.kill("SIGKILL");
+  await expect.poll(() => started.filter(isAlive)).toEqual([]);
+}
+
+describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", () => {
+  test("a suspended process ends, with those that it has started", async () => {
+    await runAndKill(`
+      const child = spawn("/bin/sh", ["-c", "sleep 900 & echo; wait"], { detached: true });
+      killAtEnd(child, "group");
+      await new Promise((resolve) => child.stdout.once("data", resolve));
+      child.kill("SIGSTOP");`);
+  });
+
+  test("only registered folders are removed, whatever characters their paths have", async () => {
+    const names = ["a b", "*", "it's", '"', "a\nb", "$(touch x)", "`touch x`", "\\n", "%s", "ü"];
+    const kept = ["a", "b", "released"];
+    for (const name of [...names, ...kept]) fs.mkdirSync(path.join(dir, name));
+    await runAndKill(`
+      const add = (name) => removeAtEnd({ kind: "folder", path: process.cwd() + "/" + name, parents: [] });
+      ${JSON.stringify(names)}.forEach(add);
+      add("released")();`);
+    expect(fs.readdirSync(dir).sort()).toEqual(kept);
+  });
+
+  test("the parents that were created for data are removed, unless they have other files", async () => {
+    await runAndKill(`
+      new DataDir("empty/deep");
+      new DataDir("empty/deep");
+      new DataDir("results/deep");
+      fs.writeFileSync("results/report.html", "");`);
+    const left = fs.readdirSync(dir, { recursive: true });
+    expect(left.sort()).toEqual(["results", "results/report.html"]);
+  });
+});
+
+test("the last of two concurrent runs removes the parent that the first has created", () => {
+  const parent = path.join(dir, "results");
+  const both = [new DataDir(parent), new DataDir(parent)];
+  for (const each of both) each.close();
+  expect(fs.readdirSync(dir)).toEqual([]);
+});
