@@ -8,11 +8,12 @@
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { DEFAULT_RULES, type GateVerdict } from "../bench/methods/gate/judge.ts";
+import { DEFAULT_RULES } from "../bench/methods/gate/judge.ts";
 import { judgementText } from "../bench/methods/gate/judgement-text.ts";
 import { parseWanted } from "../bench/methods/gate/run-set.ts";
 import { runTrial, together } from "../bench/methods/gate/trial.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
+import type { GateVerdict } from "../reports/model/gate.ts";
 
 const MAX_RUNS = 20;
 const HOME = fileURLToPath(new URL("..", import.meta.url));

@@ -11,6 +11,7 @@ import { type CliContext, printingText, processContext } from "./context.ts";
 import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
 import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
+import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
 
 const EXIT_CODES = `
 Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 wrong usage; 70 runtime failure;
@@ -100,6 +101,7 @@ export async function main(
   }
   const { words: asked, isWhole } = readHelpRequest(argv);
   for (const command of commandsOf(program)) {
+    addSchemaFlag(command, verbOf(command));
     quiet(command, context, isWhole ? (text) => text : shortenHelp(command));
   }
   const repeated = new RepeatedFlags(commandsOf(program));
@@ -127,6 +129,10 @@ export async function main(
     return main(verb.split(" "), again, verbs, next);
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return Exit.ok;
+    if (error instanceof SchemaRequest) {
+      await printSchema(context, error.document);
+      return Exit.ok;
+    }
     const failure = failureOf(explainParseError(error, program, argv));
     context.warn(from?.locate(failure.line) ?? failure.line);
     return failure.exit;

@@ -3,6 +3,7 @@
 import { addressOf } from "../../reports/analysis/address.ts";
 import { publishedText } from "../../reports/files/published-text.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
+import type { Checked } from "../../reports/model/publish.ts";
 import {
   digestOf,
   isPublished,
@@ -54,17 +55,6 @@ export function isSameRun(left: Result, right: Result): boolean {
     return digestOf(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
   });
   return ours === theirs;
-}
-
-export interface Checked {
-  readonly file: string;
-  readonly isSound: boolean;
-  readonly problems: readonly string[];
-  /** The things that would make the result worth more. */
-  readonly missing: readonly string[];
-  /** Whether CI may repeat it, and if not, why. */
-  readonly isRepeatable: boolean;
-  readonly whyNotRepeatable?: string;
 }
 
 export function check(file: string, site: Site | undefined): Checked {

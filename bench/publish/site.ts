@@ -24,16 +24,14 @@ import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
 import { addressOf } from "../../reports/analysis/address.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
-import { digestOf, type Published, parsePublished } from "../../reports/model/published.ts";
 import {
-  type Listed,
-  listAll,
   type Notice,
   noticeSchema,
-  questionsOf,
   type SiteSettings,
   settingsSchema,
-} from "../../reports/site/catalogue.ts";
+} from "../../reports/model/publish.ts";
+import { digestOf, type Published, parsePublished } from "../../reports/model/published.ts";
+import { type Listed, listAll, questionsOf } from "../../reports/site/catalogue.ts";
 import {
   dataPath,
   questionPath,

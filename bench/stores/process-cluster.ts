@@ -18,6 +18,7 @@ import type { EngineOptions } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { absoluteModule } from "../../engines/user-module.ts";
+import type { StartedNode } from "../../reports/model/cluster.ts";
 import { freePorts, HOST, portsFrom, takenPorts } from "../faults/free-ports.ts";
 import { TcpProxy, type TcpProxyParts } from "../faults/tcp-proxy.ts";
 import type { Timer } from "../measure/timer.ts";
@@ -52,15 +53,6 @@ export interface ProcessClusterShape {
 }
 
 /** A node in the output of `cluster up --json`. */
-export interface StartedNode {
-  /** Name of the node's cluster. */
-  readonly cluster: string;
-  readonly id: string;
-  readonly address: string;
-  readonly pid: number;
-  readonly dc: string;
-}
-
 interface PlacedNode {
   readonly id: string;
   readonly address: string;

@@ -26,6 +26,7 @@ import {
 } from "../analysis/latencies.ts";
 import { formatLogHeader, formatLogInterval } from "../hdr/interval-log.ts";
 import type { Result, Row } from "../model/result.ts";
+import type { ReportPaths } from "../model/written-files.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
 import { oneLine } from "../text/plain-text.ts";
 import { claimsJunit, claimsMarkdown } from "./claims.ts";
@@ -36,17 +37,6 @@ import { percentileText } from "./percentile-text.ts";
 export interface HistogramPaths {
   readonly hlogs: readonly string[];
   readonly hgrms: readonly string[];
-}
-
-/** Paths of the written files, each beginning with the given folder. */
-export interface ReportPaths extends HistogramPaths {
-  readonly html: string;
-  readonly results: readonly string[];
-  readonly rowsCsv: string;
-  readonly mediansCsv: string;
-  readonly intervalsCsv: string;
-  readonly eventsCsv: string;
-  readonly samplesCsv: string;
 }
 
 const NANOSECONDS_PER_MICROSECOND = 1000;

@@ -8,37 +8,11 @@
 // Without a filter all intervals count, whatever their tag, as in HdrHistogram: an interval logged
 // under two tags counts twice. The figures of each tag are listed separately as well.
 
+import type { LogFigures, LogSummary } from "../model/hlog.ts";
 import { Histogram } from "./histogram.ts";
 import { IntervalLogReader, type LogFilter } from "./interval-log.ts";
 
 const MERGED_DIGITS = 3;
-
-/** Figures in the unit of the log, unscaled. */
-export interface LogFigures {
-  readonly intervals: number;
-  readonly totalCount: number;
-  readonly p50: number;
-  readonly p99: number;
-  readonly p999: number;
-  readonly max: number;
-  readonly mean: number;
-}
-
-export interface TagFigures extends LogFigures {
-  /** null for the intervals without a tag. */
-  readonly tag: string | null;
-}
-
-export interface LogSummary extends LogFigures {
-  /** Start of the log in seconds since the epoch; 0 when the log does not give it. */
-  readonly startTimeSeconds: number;
-  /** Unit of the values; null when the log does not name it. */
-  readonly unit: string | null;
-  /** Number of intervals that `fromSeconds` dropped as they began before the log; absent for 0. */
-  readonly beforeStart?: number;
-  /** Figures by tag, by first appearance; one element for a log without tags, none if empty. */
-  readonly tags: readonly TagFigures[];
-}
 
 class Merger {
   #intervals = 0;

@@ -2,10 +2,8 @@
 
 import { z } from "zod";
 import { choiceRowSchema, choiceSchema, neededSchema, pairSchema, scaleSchema } from "./choice.ts";
+import { settingValuesSchema } from "./engine-settings.ts";
 import { factorsSchema } from "./result.ts";
-
-/** Engine settings that differ from the defaults, by name. */
-const settingsSchema = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()]));
 
 /** The throughput of a candidate divided by that of the defaults. */
 const gainSchema = z.object({
@@ -18,7 +16,8 @@ const gainSchema = z.object({
 const candidateSchema = choiceRowSchema.extend({
   /** The profiles that it combines; empty for the defaults. */
   profiles: z.array(z.string()).readonly(),
-  settings: settingsSchema,
+  /** All that differ from the defaults. */
+  settings: settingValuesSchema,
   /** Why these settings may help. */
   why: z.string(),
   /** Absent for the defaults, and for a candidate without measurements. */
@@ -51,13 +50,13 @@ const tuningSchema = z.object({
   text: z.string(),
   engine: z.string(),
   /** The recommended settings. */
-  settings: settingsSchema,
+  settings: settingValuesSchema,
   /** The same as command-line arguments. */
   flags: z.array(z.string()),
   /** The file in which the command was saved with these settings. */
   file: z.string().optional(),
   /** The gain of the best settings other than the defaults, even if they are not recommended. */
-  gain: gainSchema.extend({ settings: settingsSchema }).optional(),
+  gain: gainSchema.extend({ settings: settingValuesSchema }).optional(),
   cost: z.object({ peakMemoryBytes: costSchema, diskBytes: costSchema }),
   /** The first stage: the defaults, then each profile. */
   tried: z.array(candidateSchema).readonly(),

@@ -111,7 +111,7 @@ const sweepSchema = z.object({
   rows: z.array(quorumRowSchema),
   /** The cheapest quorum that meets the requirements; null without one, or without requirements. */
   advice: adviceSchema.nullable(),
-  /** The setting that comes nearest to the requirements, and what it misses; only if none meets them. */
+  /** If no quorum meets the requirements: the nearest one, and what it misses. */
   nearest: adviceSchema.extend({ misses: z.array(z.string()) }).optional(),
   /** With `--survive` and an advice: whether its acknowledged writes survive each loss. */
   durable: z.boolean().optional(),

@@ -1,24 +1,8 @@
 // How the results of a site relate: which are withdrawn, which repeat others, and which versions of
 // stores are old.
 
-import { z } from "zod";
+import type { Notice } from "../model/publish.ts";
 import type { Standing, StoreStanding, Summary } from "./summary.ts";
-
-/** Takes a result out of the tables. It is a file of its own, since a result never changes. */
-export const noticeSchema = z.object({
-  /** ISO 8601, UTC. */
-  at: z.string(),
-  by: z.string().optional(),
-  reason: z.string(),
-  /** The address of the result that takes its place; absent if it is withdrawn. */
-  correctedBy: z.string().optional(),
-});
-
-export type Notice = z.infer<typeof noticeSchema>;
-
-export const settingsSchema = z.object({ title: z.string(), licence: z.string() });
-
-export type SiteSettings = z.infer<typeof settingsSchema>;
 
 export interface Listed extends Summary {
   /** The result that it claims to repeat, but whose rows it has. It then has no `repeats`. */

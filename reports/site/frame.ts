@@ -3,10 +3,11 @@
 // Pages link to each other by relative paths, so a site works under any address, and from a folder.
 
 import type { Outcome } from "../model/agreement.ts";
+import type { SiteSettings } from "../model/publish.ts";
 import { clientScript } from "../page/client-script.ts";
 import { html, type Markup } from "../page/markup.ts";
 import { styleSheet } from "../page/style.ts";
-import { agreeing, type Listed, type SiteSettings } from "./catalogue.ts";
+import { agreeing, type Listed } from "./catalogue.ts";
 
 export const dataPath = (address: string) => `data/${address}.json`;
 export const resultPath = (address: string) => `r/${address}.html`;

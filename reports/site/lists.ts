@@ -2,15 +2,9 @@
 // the table of all runs.
 
 import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
+import type { SiteSettings } from "../model/publish.ts";
 import { html, type Markup, raw } from "../page/markup.ts";
-import {
-  answersOf,
-  type Entry,
-  type Listed,
-  oldVersions,
-  type SiteSettings,
-  statusOf,
-} from "./catalogue.ts";
+import { answersOf, type Entry, type Listed, oldVersions, statusOf } from "./catalogue.ts";
 import { byline, mark, questionPath, resultPath, sitePage, trustMarks } from "./frame.ts";
 import { CSV_HEAD, type StoreStanding } from "./summary.ts";
 

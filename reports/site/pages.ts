@@ -1,11 +1,12 @@
 // The page of one result, and that of one question with all its results.
 
+import type { SiteSettings } from "../model/publish.ts";
 import type { Result } from "../model/result.ts";
 import { renderAgreement } from "../page/agreement-section.ts";
 import { claimsSection } from "../page/claims-section.ts";
 import { html, type Markup } from "../page/markup.ts";
 import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../text/format.ts";
-import { type Entry, type Listed, oldVersions, type SiteSettings, stands } from "./catalogue.ts";
+import { type Entry, type Listed, oldVersions, stands } from "./catalogue.ts";
 import {
   byline,
   dataPath,

@@ -5,6 +5,8 @@ import os from "node:os";
 import path from "node:path";
 import type { Command, Option } from "commander";
 import { VERBS } from "../../bench/cli/commands.ts";
+import { addSchemaFlag } from "../../bench/cli/schema-flag.ts";
+import { checkOutput } from "../bench/cli/check-output.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { startProgram } from "./program.ts";
 
@@ -13,6 +15,7 @@ export async function commandSurface(): Promise<Record<string, string[]>> {
   const surface: Record<string, string[]> = {};
   const enter = (command: Command, before: string): void => {
     const name = `${before}${command.name()}`;
+    addSchemaFlag(command, name);
     surface[name] = [
       ...command.registeredArguments.map((given) => (given.required ? "argument" : "[argument]")),
       ...command.options.map(flagOf),
@@ -43,7 +46,7 @@ export async function documentSurface(): Promise<Record<string, Fields>> {
   for (const [verb] of commands.filter(([, flags]) => flags.includes("--schema"))) {
     const fields: Fields = {};
     const suite = verb === "engines" ? ["--suite", "faults"] : [];
-    const schema = JSON.parse(await printed(verb, ...suite, "--schema")) as Schema;
+    const schema = JSON.parse(await printed(...verb.split(" "), ...suite, "--schema")) as Schema;
     readSchema(schema, "", fields, schema);
     surface[`${verb} --schema`] = fields;
   }
@@ -54,7 +57,7 @@ export async function documentSurface(): Promise<Record<string, Fields>> {
     surface[name] = fields;
   };
   try {
-    for (const [name, words] of await documentsWithoutSchema(room)) {
+    for (const [name, words] of await sampleDocuments(room)) {
       enter(name, await jsonOf(...words));
     }
     await readClusterDocuments(room, enter);
@@ -78,11 +81,13 @@ async function readClusterDocuments(
   enter: (name: string, text: string) => void,
 ): Promise<void> {
   const agent = await startProgram(room, "agent", "--listen", "127.0.0.1:0", "--json");
+  checkOutput(["agent", "--json"], agent.said);
   enter("agent", agent.said);
   await agent.end();
   const up = ["cluster", "up", "--nodes", "2", "--engine", "memory", "--dir", "nodes", "--json"];
   const nodes = await startProgram(room, ...up);
   try {
+    checkOutput(up, nodes.said);
     enter("cluster up", nodes.said);
     const to = ["--cluster", JSON.parse(nodes.said).nodes[0].address];
     enter("put", await jsonOf("put", "key", "value", ...to));
@@ -96,8 +101,8 @@ async function readClusterDocuments(
   }
 }
 
-/** Those whose fields do not depend on the machine or the moment. */
-async function documentsWithoutSchema(room: string): Promise<[name: string, words: string[]][]> {
+/** Earlier releases had no `--schema` for these, so their fields were recorded from output. */
+async function sampleDocuments(room: string): Promise<[name: string, words: string[]][]> {
   const series = path.join(room, "series.json");
   const level = (value: number) => Array.from({ length: 40 }, (_, i) => value + (i % 3));
   fs.writeFileSync(series, JSON.stringify([...level(100), ...level(150)]));

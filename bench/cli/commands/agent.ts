@@ -1,6 +1,7 @@
 // `ringbench agent`: sends load to clusters for runners on other machines.
 
 import { Command } from "commander";
+import type { StartedAgent } from "../../../reports/model/cluster.ts";
 import { endWithInput } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
@@ -52,9 +53,8 @@ async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
     ...(tls === undefined ? {} : { identity: identityOf(tls) }),
   });
   const { address } = agent;
-  context.out(
-    json ? `${JSON.stringify({ address, pid: process.pid })}\n` : `listens at ${address}\n`,
-  );
+  const document: StartedAgent = { address, pid: process.pid };
+  context.out(json ? `${JSON.stringify(document)}\n` : `listens at ${address}\n`);
   await new Promise<void>((resolve) => {
     interrupt.signal.addEventListener("abort", () => resolve(), { once: true });
   });

@@ -12,6 +12,7 @@ import {
 } from "../../../reports/analysis/metrics.ts";
 import { chartPoints } from "../../../reports/files/chart-points.ts";
 import { parseResult, type Result } from "../../../reports/model/result.ts";
+import type { ChartPaths } from "../../../reports/model/written-files.ts";
 import type { ChartSpec } from "../../../reports/page/chart-spec.ts";
 import { metricCharts, reportCharts } from "../../../reports/page/report-page.ts";
 import { quoted } from "../../../workloads/nearest.ts";
@@ -75,7 +76,8 @@ async function writeCharts(context: CliContext, given: string, flags: ChartsFlag
       return [target];
     });
   });
-  context.out(flags.json ? `${JSON.stringify({ files: paths })}\n` : `${paths.join("\n")}\n`);
+  const document: ChartPaths = { files: paths };
+  context.out(flags.json ? `${JSON.stringify(document)}\n` : `${paths.join("\n")}\n`);
 }
 
 /** Returns the charts of a metric, with its given name in their ids. Throws UsageError for none. */

@@ -1,6 +1,7 @@
 // `ringbench generate`: counts how often a generator draws each item.
 
 import { Command } from "commander";
+import type { GenerateDocument } from "../../../reports/model/generate.ts";
 import { DISTRIBUTIONS, drawCounts } from "../../../workloads/generators/draw-counts.ts";
 import { parseCount, parseNumber } from "../../spec/numbers.ts";
 import { type Exit, oneOf } from "../../system/usage.ts";
@@ -42,11 +43,8 @@ export function generateVerb(context: CliContext, _done: (exit: Exit) => void): 
           ? {}
           : { theta: parseNumber("--theta", flags.theta, { min: Number.MIN_VALUE }) };
       const counts = drawCounts({ distribution, items, count, seed, ...theta });
-      context.out(
-        flags.json
-          ? `${JSON.stringify({ distribution, items, seed, ...theta, counts })}\n`
-          : textOf(counts, count),
-      );
+      const document: GenerateDocument = { distribution, items, seed, ...theta, counts };
+      context.out(flags.json ? `${JSON.stringify(document)}\n` : textOf(counts, count));
     });
 }
 

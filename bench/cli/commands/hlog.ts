@@ -3,7 +3,8 @@
 import { Command } from "commander";
 import { HistogramError } from "../../../reports/hdr/errors.ts";
 import type { LogFilter } from "../../../reports/hdr/interval-log.ts";
-import { type LogSummary, summarizeLog } from "../../../reports/hdr/log-summary.ts";
+import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
+import type { LogSummary } from "../../../reports/model/hlog.ts";
 import { parseTimeIn } from "../../spec/numbers.ts";
 import { readInput } from "../../system/input-file.ts";
 import { type Exit, oneOf, UsageError } from "../../system/usage.ts";
@@ -46,7 +47,7 @@ export function hlogVerb(context: CliContext, _done: (exit: Exit) => void): Comm
         ...(flags.to === undefined ? {} : { toSeconds: secondsOf("--to", flags.to) }),
         ...(flags.tag === undefined ? {} : { tag: flags.tag }),
       });
-      const summary = { ...read, unit: unit ?? read.unit };
+      const summary: LogSummary = { ...read, unit: unit ?? read.unit };
       if (read.unit !== null && summary.unit !== read.unit) {
         const cure = "leave --unit out";
         throw new UsageError(`${file} says that its values are in ${read.unit}: ${cure}`);

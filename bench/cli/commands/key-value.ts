@@ -10,6 +10,7 @@ import {
   parseContext,
 } from "../../../cluster/versioning/codec.ts";
 import type { AnsweredBy } from "../../../cluster/wire/message.ts";
+import type { KeyValueDocument, ScanEntry } from "../../../reports/model/cluster.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { Exit, oneOf, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
@@ -93,7 +94,7 @@ export function scanVerb(context: CliContext): Command {
       const range = { from: encode(from), ...(to === undefined ? {} : { to: encode(to) }) };
       for await (const page of client.scan(keyspace, range, options)) {
         for (const { key, values } of page.entries.slice(0, left)) {
-          const entry = { key: decode(key), values: values.map(decode) };
+          const entry: ScanEntry = { key: decode(key), values: values.map(decode) };
           const text = `${entry.key}\t${entry.values.join("\t")}`;
           context.out(`${flags.json ? JSON.stringify(entry) : text}\n`);
         }
@@ -171,6 +172,7 @@ function print(
   const texts = values.map(decode);
   if (json) {
     const seen = context === undefined ? null : formatContext(decodeContext(context));
-    out(`${JSON.stringify({ key, values: texts, context: seen, answeredBy })}\n`);
+    const document: KeyValueDocument = { key, values: texts, context: seen, answeredBy };
+    out(`${JSON.stringify(document)}\n`);
   } else if (texts.length > 0) out(`${texts.join("\n")}\n`);
 }

@@ -2,7 +2,6 @@
 
 import { flushCompileCache } from "node:module";
 import { Command } from "commander";
-import { z } from "zod";
 import {
   type NodeConfig,
   nodeConfigSchema,
@@ -10,6 +9,7 @@ import {
 } from "../../../cluster/server/node-config.ts";
 import { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { loadEngine } from "../../../engines/registry.ts";
+import type { StartedNode } from "../../../reports/model/cluster.ts";
 import { Random } from "../../../workloads/random.ts";
 import { failureOf } from "../../run/failure.ts";
 import { parentProvider } from "../../stores/process-provider.ts";
@@ -18,6 +18,7 @@ import { endWithInput } from "../../system/folders.ts";
 import { readInput } from "../../system/input-file.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
+import { printSchema } from "../schema-flag.ts";
 import { Interrupt } from "../terminal/interrupt.ts";
 
 const EXAMPLE = `
@@ -53,10 +54,10 @@ export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Comma
     .addHelpText("after", EXAMPLE)
     .action(async (flags: NodeFlags) => {
       if (flags.schema) {
-        const schema = z.toJSONSchema(nodeConfigSchema, { io: "input" });
-        const title = "Settings of a ringbench node";
-        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
-        return;
+        return printSchema(context, {
+          title: "Settings of a ringbench node",
+          schema: nodeConfigSchema,
+        });
       }
       if (flags.config === undefined) throw new UsageError("--config is missing: the settings");
       if (flags.untilEof) endWithInput();
@@ -100,7 +101,7 @@ async function run(context: CliContext, config: NodeConfig, isJson: boolean): Pr
   // start.
   flushCompileCache();
   const { cluster, id, dc } = config;
-  const line = { id, address: running.address, pid: process.pid, dc, cluster };
+  const line: StartedNode = { id, address: running.address, pid: process.pid, dc, cluster };
   context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} serves at ${running.address}\n`);
   const exit = await ended.promise;
   await running.stop();

@@ -5,11 +5,11 @@ import { Command } from "commander";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { addressOf } from "../../../reports/analysis/address.ts";
 import { PUBLISHED_BYTES_WANTED, publishedText } from "../../../reports/files/published-text.ts";
+import type { Checked, PublishDocument } from "../../../reports/model/publish.ts";
 import { resultPath } from "../../../reports/site/frame.ts";
 import { formatBytes } from "../../../reports/text/format.ts";
 import { oneLine } from "../../../reports/text/plain-text.ts";
 import {
-  type Checked,
   check,
   checkNotices,
   isSameRun,
@@ -100,7 +100,8 @@ function checkAll(context: CliContext, given: readonly string[], flags: PublishF
   const files = given.length > 0 ? named : site!.addresses().map((each) => site!.fileOf(each));
   const results = [...files.map((file) => check(file, site)), ...checkNotices(site)];
   const lines = results.flatMap(checkedLines).map((line) => `${oneLine(line)}\n`);
-  context.out(flags.json ? `${JSON.stringify({ results })}\n` : lines.join(""));
+  const document: PublishDocument = { results };
+  context.out(flags.json ? `${JSON.stringify(document)}\n` : lines.join(""));
   return results.every(({ isSound }) => isSound) ? Exit.ok : Exit.bad;
 }
 
@@ -166,9 +167,8 @@ function writeSite(
     return `${what}: address ${address}, page ${page}`;
   });
   lines.push(`${index} is built from ${count === 1 ? "1 result" : `${count} results`}`);
-  context.out(
-    `${flags.json ? JSON.stringify({ index, count, results: pages }) : lines.join("\n")}\n`,
-  );
+  const document: PublishDocument = { index, count, results: pages };
+  context.out(`${flags.json ? JSON.stringify(document) : lines.join("\n")}\n`);
   return Exit.ok;
 }
 

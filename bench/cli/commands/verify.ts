@@ -1,13 +1,13 @@
 // `ringbench verify DIR`: checks a data folder completely without changing it.
 
 import { Command } from "commander";
-import { z } from "zod";
 import {
   type FolderNote,
   type FolderProblem,
   type FolderReport,
   verifyFolder,
 } from "../../../engines/verify/verify-folder.ts";
+import type { VerifyDocument } from "../../../reports/model/verify.ts";
 import { formatBytes, formatCount } from "../../../reports/text/format.ts";
 import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
 import { checkReadable } from "../../system/folders.ts";
@@ -29,58 +29,14 @@ Exit code 1 if there is damage.`;
 
 interface VerifyFlags {
   readonly json?: true;
-  readonly schema?: true;
 }
-
-/** The document of `--json`, a public format: only additions are allowed. */
-const verifySchema = z.object({
-  schemaVersion: z.literal(1),
-  dir: z.string(),
-  engine: z.string(),
-  format: z.int(),
-  clean: z.boolean(),
-  filesChecked: z.int(),
-  recordsChecked: z.int(),
-  bytesChecked: z.int(),
-  /** Absent for a damaged store, which is not scanned. */
-  liveRecords: z.int().optional(),
-  /** Stores of a cluster; the other figures are their sums. */
-  stores: z
-    .array(
-      z.object({
-        dir: z.string(),
-        engine: z.string(),
-        clean: z.boolean(),
-        recordsChecked: z.int(),
-      }),
-    )
-    .optional(),
-  problems: z.array(
-    z.object({
-      file: z.string(),
-      /** Offset in bytes. */
-      offset: z.int(),
-      message: z.string(),
-      cure: z.string(),
-    }),
-  ),
-  /** Observations that are not damage: a torn tail, files that nothing refers to. */
-  notes: z.array(z.object({ file: z.string(), message: z.string() })),
-});
 
 export function verifyVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("verify")
     .argument("[dir]", "the data folder")
     .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of that document, and nothing else")
     .addHelpText("after", EXAMPLE)
     .action(async (dir: string | undefined, flags: VerifyFlags) => {
-      if (flags.schema) {
-        const schema = z.toJSONSchema(verifySchema, { io: "input" });
-        const title = "What ringbench verify found";
-        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
-        return;
-      }
       if (dir === undefined) throw new UsageError("verify needs <dir>, a data folder");
       done(await verify(context, dir, flags));
     });
@@ -100,7 +56,7 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
     progress.clear();
   }
   const { liveRecords, stores, ...rest } = report;
-  const document: z.input<typeof verifySchema> = {
+  const document: VerifyDocument = {
     schemaVersion: 1,
     dir,
     clean: report.problems.length === 0,

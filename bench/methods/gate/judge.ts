@@ -3,6 +3,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { spread } from "../../../reports/analysis/groups.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import type { FailedOperations } from "../../../reports/model/baseline.ts";
+import type { GateVerdict } from "../../../reports/model/gate.ts";
 import { GateError } from "./gate-error.ts";
 import {
   holm,
@@ -17,7 +19,6 @@ import {
 import {
   describeOtherWork,
   explainMetric,
-  type FailedOperations,
   FOUND_READS,
   formatFigure,
   getMetric,
@@ -30,8 +31,6 @@ import {
   type Wanted,
 } from "./run-set.ts";
 import { choose, findPair, type MetricPair } from "./selection.ts";
-
-export type GateVerdict = "regressed" | "improved" | "unchanged" | "new" | "insufficient";
 
 export interface GateRules {
   /** Probability of a false alarm over all metrics together. */

@@ -2,9 +2,10 @@
 // programs, JUnit and annotations for test reports.
 
 import { junitReport } from "../../../reports/files/junit.ts";
+import type { GateDocument } from "../../../reports/model/gate.ts";
 import { alignCells, formatCount } from "../../../reports/text/format.ts";
 import { markdownBlock, markdownLine, oneLine } from "../../../reports/text/plain-text.ts";
-import { type GateVerdict, type Judgement, type MetricVerdict, worseBy } from "./judge.ts";
+import { type Judgement, type MetricVerdict, worseBy } from "./judge.ts";
 import { formatFigure } from "./run-set.ts";
 
 const HEAD = ["metric", "base", "head", "change", "interval", "p", "runs", "verdict"] as const;
@@ -116,33 +117,6 @@ function percentOf(fraction: number): string {
   return (100 * fraction).toFixed(fraction < 0.1 ? 1 : 0);
 }
 
-interface GateDocument {
-  readonly verdict: GateVerdict;
-  readonly metrics: readonly {
-    readonly name: string;
-    readonly unit: string;
-    /** Median over the runs; null without runs. */
-    readonly base: number | null;
-    readonly head: number | null;
-    /** Positive when the figure rose, whether that is better or worse; null when untested. */
-    readonly changePercent: number | null;
-    /** Interval of the change at a confidence of 1 - alpha; null with too few runs. */
-    readonly ciPercent: readonly [number, number] | null;
-    /** Exact two-sided p; adjustedP is corrected for the number of metrics. */
-    readonly p: number;
-    readonly adjustedP: number;
-    readonly runs: { readonly base: number; readonly head: number };
-    readonly verdict: GateVerdict;
-    readonly reason?: string;
-    /** For `insufficient`: approximate number of runs per side that would suffice. */
-    readonly runsNeeded?: number;
-  }[];
-  readonly differences: readonly string[];
-  readonly notes: readonly string[];
-  readonly rules: { readonly alpha: number; readonly minChangePercent: number };
-}
-
-/** The JSON document, a public format: only additions are allowed. */
 export function gateDocument({ rules, metrics, ...judgement }: Judgement): GateDocument {
   return {
     verdict: judgement.verdict,

@@ -2,7 +2,6 @@
 //
 // A set is read from a result, or from a baseline file, which contains nothing else.
 
-import { z } from "zod";
 import {
   comparisonSets,
   conditionsOf,
@@ -20,6 +19,14 @@ import {
   OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
 import { findRowProblems, type RowProblem } from "../../../reports/analysis/validity.ts";
+import {
+  BASELINE_KIND,
+  BASELINE_VERSION,
+  baselineSchema,
+  FAILED_OPERATIONS,
+  type FailedOperations,
+  SPEED_METRICS,
+} from "../../../reports/model/baseline.ts";
 import { ReportError } from "../../../reports/model/document.ts";
 import { resumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
@@ -66,18 +73,11 @@ export interface MetricRuns {
 }
 
 /**
- * Older versions counted failed operations as speed, and did not say in a baseline whether there
- * were any. Each may be in the same group as those before it.
- */
-const FAILED_OPERATIONS = ["none", "left out", "unknown", "counted"] as const;
-export type FailedOperations = (typeof FAILED_OPERATIONS)[number];
-
-/**
  * The metrics of speed, by importance. Defaults are taken from these, and earlier releases accept
  * no others in baselines and histories. In open loop the rate is given, so it says little.
  */
 const SPEED_BY_LOOP = {
-  closed: ["opsPerSec", "p99", "p50", "mean", "p95", "p999", "max"],
+  closed: SPEED_METRICS,
   open: ["p99", "p50", "opsPerSec", "mean", "p95", "p999", "max"],
 } as const;
 
@@ -279,37 +279,11 @@ function machineOf(environment: Environment): Record<string, string> {
   };
 }
 
-const VERSION = 1;
-const KIND = "gate-baseline";
 /** The variation between runs is far larger than this rounding. */
 const DIGITS = 5;
 
-const texts = z.record(z.string(), z.string());
-const baselineSchema = z.object({
-  kind: z.literal(KIND),
-  baselineVersion: z.literal(VERSION),
-  title: z.string(),
-  startedAt: z.string(),
-  commit: z.string().optional(),
-  machine: texts,
-  configuration: texts,
-  gate: z.array(z.string()).optional(),
-  latencyUnit: z.string(),
-  leftOut: z.array(z.string()).default([]),
-  groups: z.array(
-    z.object({
-      of: z.string(),
-      conditions: z.array(z.string()),
-      failed: z.enum(FAILED_OPERATIONS).default("unknown"),
-      figures: z.partialRecord(z.enum(SPEED_BY_LOOP.closed), z.array(z.number().nonnegative())),
-      /** All other metrics. Earlier releases ignore this field, but refuse them in `figures`. */
-      metrics: z.record(z.string(), z.array(z.number())).default({}),
-    }),
-  ),
-});
-
 export function isBaseline(value: unknown): boolean {
-  return (value as { kind?: unknown } | null)?.kind === KIND;
+  return (value as { kind?: unknown } | null)?.kind === BASELINE_KIND;
 }
 
 /**
@@ -325,7 +299,12 @@ export function baselineText({ metrics, ...facts }: RunSet): string {
     };
     return { of, conditions, failed, figures: list(true), metrics: list(false) };
   });
-  const head = { kind: KIND, baselineVersion: VERSION, ...facts, latencyUnit: "ns" };
+  const head = {
+    kind: BASELINE_KIND,
+    baselineVersion: BASELINE_VERSION,
+    ...facts,
+    latencyUnit: "ns",
+  };
   const lines = groups.map((group) => `    ${JSON.stringify(group)}`);
   const opened = JSON.stringify(head, null, 2).slice(0, -2);
   return `${opened},\n  "groups": [\n${lines.join(",\n")}\n  ]\n}\n`;

@@ -10,6 +10,7 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
 import type { FigureTrend } from "../../../reports/index.ts";
+import type { TrendDocument, TrendVerdict } from "../../../reports/model/gate.ts";
 import { formatCount, formatInstant } from "../../../reports/text/format.ts";
 import { oneLine } from "../../../reports/text/plain-text.ts";
 import {
@@ -34,8 +35,6 @@ import { listNames, resolveWanted } from "./selection.ts";
 
 /** With fewer results, a change of 20 % is not detectable at a noise of 5 %. */
 const RESULTS_MIN = 10;
-
-type TrendVerdict = "regressed" | "improved" | "unchanged" | "insufficient";
 
 interface TrendPoint {
   readonly startedAt: string;
@@ -219,43 +218,6 @@ function nameOf({ subject, figure }: StoredMetric): string {
 
 /** Smaller values of p are not exact, and shown as an upper bound. */
 const P_SHOWN_MIN = 0.0001;
-
-/** A public format: only additions are allowed. */
-interface TrendDocument {
-  readonly verdict: TrendVerdict;
-  readonly metrics: readonly {
-    readonly name: string;
-    readonly unit: string;
-    readonly machine: Readonly<Record<string, string>>;
-    readonly configuration: Readonly<Record<string, string>>;
-    readonly conditions: readonly string[];
-    /** Whether the newest commit has the figure; others do not count for the overall verdict. */
-    readonly current: boolean;
-    readonly results: number;
-    readonly verdict: TrendVerdict;
-    /** Sentences that qualify the verdict; absent without any. */
-    readonly notes?: readonly string[];
-    readonly changePoints: readonly {
-      /** Index of the first result on the new level, from the oldest. */
-      readonly index: number;
-      /** The change came after the first commit and by the second, with 95 % confidence. */
-      readonly commits: readonly [string | null, string | null];
-      readonly startedAt: string;
-      readonly before: number;
-      readonly after: number;
-      /** Positive when the figure rose, whether that is better or worse; null from 0. */
-      readonly changePercent: number | null;
-      readonly p: number;
-      readonly verdict: "regressed" | "improved";
-    }[];
-    /** Results that were left out of the search for changes; absent without any. */
-    readonly outliers?: readonly {
-      readonly index: number;
-      readonly commit: string | null;
-      readonly value: number;
-    }[];
-  }[];
-}
 
 export function trendDocument(trends: readonly Trend[]): TrendDocument {
   return {

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { ConformDocument } from "../../../bench/cli/commands/conform/document.ts";
+import type { ConformDocument } from "../../../reports/model/conform.ts";
 import { faultResultSchema } from "../../../reports/model/fault-result.ts";
 import { hasProgram } from "../../skips/skips.ts";
 

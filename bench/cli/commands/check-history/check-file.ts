@@ -1,6 +1,5 @@
 // Reads, parses and judges one file of `check-history`.
 
-import { z } from "zod";
 import { HistoryError } from "../../../../cluster/checking/history.ts";
 import { judgeLinearizability } from "../../../../cluster/checking/linearizability.ts";
 import type { ModelName } from "../../../../cluster/checking/models.ts";
@@ -11,26 +10,9 @@ import {
   parseHistory,
 } from "../../../../cluster/checking/parse-history.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
+import type { FileResult } from "../../../../reports/model/check-history.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
-
-/** The fields of the document for one history. */
-export const judgedShape = {
-  linearizable: z.union([z.boolean(), z.literal("unknown")]),
-  /** Number of invocations, including failed ones. */
-  operations: z.int(),
-  milliseconds: z.number(),
-  /** Number of configurations that the search visited. */
-  states: z.int(),
-  /** Evidence of violations; `events` are line numbers of the file. */
-  violations: z.array(z.object({ key: z.string(), message: z.string(), events: z.array(z.int()) })),
-  /** Keys for which --max-states ended the search. */
-  undecided: z.array(z.string()),
-  /** Number of failed compare-and-sets with an unknown error, which are treated as not executed. */
-  unknownErrors: z.int(),
-};
-
-type Judged = z.input<z.ZodObject<typeof judgedShape>>;
 
 export interface JudgeOptions {
   readonly model: ModelName;
@@ -44,8 +26,6 @@ export interface JudgeTask {
   readonly file: string;
   readonly options: JudgeOptions;
 }
-
-export type FileResult = Judged & { readonly file: string };
 
 /** Throws UsageError for a file without a valid history of the model. */
 export function judgeFile(file: string, options: JudgeOptions): FileResult {

@@ -2,7 +2,6 @@
 
 import path from "node:path";
 import { Command } from "commander";
-import { z } from "zod";
 import { readEdn } from "../../../../cluster/checking/edn.ts";
 import { scalarOf } from "../../../../cluster/checking/edn-history.ts";
 import { HistoryError } from "../../../../cluster/checking/history.ts";
@@ -10,6 +9,7 @@ import { STATES_MAX } from "../../../../cluster/checking/linearizability.ts";
 import { HISTORY_MODELS, initialOf, type ModelName } from "../../../../cluster/checking/models.ts";
 import type { Scalar } from "../../../../cluster/checking/operation.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../../../../cluster/checking/parse-history.ts";
+import type { CheckHistoryDocument, FileResult } from "../../../../reports/model/check-history.ts";
 import { formatCount } from "../../../../reports/text/format.ts";
 import { failureOf, type VerbFailure } from "../../../run/failure.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
@@ -17,7 +17,7 @@ import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { type FileResult, type JudgeOptions, type JudgeTask, judgedShape } from "./check-file.ts";
+import type { JudgeOptions, JudgeTask } from "./check-file.ts";
 
 const EXAMPLE = `
 Examples:
@@ -48,21 +48,7 @@ interface CheckFlags {
   readonly independent?: true;
   readonly initial?: string;
   readonly json?: true;
-  readonly schema?: true;
 }
-
-/** The document of `--json`, a public format: only additions are allowed. */
-const checkHistorySchema = z.union([
-  z.object({ schemaVersion: z.literal(1), ...judgedShape }),
-  z.object({
-    schemaVersion: z.literal(1),
-    results: z.array(z.object({ file: z.string(), ...judgedShape })),
-    /** Files without a valid history, with the reason; absent when there are none. */
-    refused: z.array(z.object({ file: z.string(), message: z.string() })).optional(),
-    /** Set when files are missing because of an interrupt. */
-    partial: z.literal(true).optional(),
-  }),
-]);
 
 export function checkHistoryVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("check-history")
@@ -73,15 +59,8 @@ export function checkHistoryVerb(context: CliContext, done: (exit: Exit) => void
     .option("--initial <value>", "initial value of every object, written as in the file")
     .option("--max-states <n>", "maximum number of configurations per key", String(STATES_MAX))
     .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of that document, and nothing else")
     .addHelpText("after", EXAMPLE)
     .action(async (files: readonly string[], flags: CheckFlags) => {
-      if (flags.schema) {
-        const schema = z.toJSONSchema(checkHistorySchema, { io: "input" });
-        const title = "What ringbench check-history found";
-        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
-        return;
-      }
       if (files.length === 0) throw new UsageError("check-history needs <file>, a history");
       done(await checkHistories(context, files, flags));
     });
@@ -208,7 +187,7 @@ function named<T extends string>(flag: string, given: string | undefined, all: r
 
 function documentOf(files: readonly string[], judged: Judgements): string {
   const { results, refused, isPartial } = judged;
-  const document: z.input<typeof checkHistorySchema> =
+  const document: CheckHistoryDocument =
     files.length === 1 && results.length === 1
       ? { schemaVersion: 1, ...results[0]! }
       : {

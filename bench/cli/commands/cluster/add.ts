@@ -12,6 +12,7 @@ import type {
   StatusResponse,
 } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import type { AddedNode } from "../../../../reports/model/cluster.ts";
 import { shellWord } from "../../../../reports/text/format.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
 import { addNodes, nodesIn, pidOf, removeNode } from "../../../stores/process-cluster.ts";
@@ -64,7 +65,7 @@ async function add(context: CliContext, flags: AddFlags): Promise<void> {
     const { moved, epoch } = await join(dir, running.address, place);
     context.warn(`${(100 * moved).toFixed(1)} % of the ring moves`);
     const { cluster } = await untilStable(context, newcomer, { id, epoch });
-    const node = { id, address, pid: pidOf(dir, id), dc, cluster };
+    const node: AddedNode = { id, address, pid: pidOf(dir, id), dc, cluster };
     const text = `${id}  ${address}  ${dc}  pid ${node.pid}\nIt has its part of the ring.`;
     context.out(`${flags.json ? JSON.stringify(node) : text}\n`);
   } catch (error) {

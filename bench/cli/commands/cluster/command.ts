@@ -8,6 +8,7 @@ import type {
   StatusResponse,
 } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import type { ClusterStatus, RingChange } from "../../../../reports/model/cluster.ts";
 import { formatBytes, formatCount } from "../../../../reports/text/format.ts";
 import {
   answering,
@@ -93,7 +94,7 @@ function statusCommand(context: CliContext): Command {
     .description("show which nodes are up, and the state of the ring")
     .option("--json", "one JSON document on standard output");
   return addClusterAddress(command).action(async (flags: AddressFlags & { json?: true }) => {
-    const status = await ask(flags, (admin) => admin.status());
+    const status: ClusterStatus = await ask(flags, (admin) => admin.status());
     context.out(flags.json ? `${JSON.stringify(status)}\n` : statusText(status));
   });
 }
@@ -135,17 +136,19 @@ async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<
   throw new UsageError("--cluster has no address");
 }
 
+function newcomer(id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) {
+  return { id, dataCentre: dc, rack, capacity: Number(capacity) };
+}
+
 function changeCommands(context: CliContext): Command[] {
   const change = async (flags: ChangeFlags, request: Partial<ChangeProto>): Promise<void> => {
     const { force = false, dryRun = false } = flags;
-    const done = await ask(flags, (admin) => admin.change({ ...request, force, dryRun }));
+    const done: RingChange = await ask(flags, (admin) =>
+      admin.change({ ...request, force, dryRun }),
+    );
     const moved = `${(100 * done.moved).toFixed(1)} % of the ring`;
     const text = [`${dryRun ? "would move" : "moves"} ${moved}`, ...done.warnings].join("\n");
     context.out(`${flags.json ? JSON.stringify(done) : text}\n`);
-  };
-  const newcomer = (id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) => {
-    const share = capacity === "0" ? 0 : Number(capacity);
-    return { id, dataCentre: dc, rack, capacity: share };
   };
   const join = new Command("join")
     .description("add a running node that was started with seeds of this cluster")

@@ -8,6 +8,7 @@ import { DURABILITIES } from "../../../../engines/engine.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
 import { MARK_NAME } from "../../../../engines/storage/folder.ts";
+import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/cluster.ts";
 import { shellWord } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
@@ -25,7 +26,6 @@ import {
   type ProcessClusterShape,
   pidOf,
   portOf,
-  type StartedNode,
   serveProvider,
   setStopped,
   startNodeProcess,
@@ -277,7 +277,8 @@ function tellStarted(context: CliContext, { dir, json }: UpFlags, nodes: readonl
   const line = `export ${CLUSTER_VARIABLE}=${cluster}@${address}\n`;
   if (json) {
     context.stderr.write(line);
-    context.out(`${JSON.stringify({ dir, nodes })}\n`);
+    const document: ClusterUpDocument = { dir, nodes };
+    context.out(`${JSON.stringify(document)}\n`);
     return;
   }
   const lines = nodes.map(({ id, address, pid, dc }) => `${id}  ${address}  ${dc}  pid ${pid}\n`);

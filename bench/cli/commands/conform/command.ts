@@ -10,6 +10,7 @@ import {
 } from "../../../../engines/conformance/supervisor.ts";
 import { EngineError } from "../../../../engines/errors.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
+import type { ConformDocument } from "../../../../reports/model/conform.ts";
 import {
   formatCount,
   formatNanoseconds,
@@ -31,7 +32,6 @@ import { Exit, UsageError } from "../../../system/usage.ts";
 import { type CliContext, terminalLine } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressView } from "../../terminal/progress.ts";
-import { type ConformDocument, conformJsonSchema } from "./document.ts";
 
 const EXAMPLE = `
 Examples:
@@ -51,7 +51,6 @@ interface ConformFlags {
   readonly bench: boolean;
   readonly dir?: string;
   readonly json?: true;
-  readonly schema?: true;
 }
 
 export function conformVerb(context: CliContext, done: (exit: Exit) => void): Command {
@@ -63,13 +62,8 @@ export function conformVerb(context: CliContext, done: (exit: Exit) => void): Co
     .option("--no-bench", "leave the benchmark out")
     .option("--dir <dir>", "where the data goes, removed at the end", "results")
     .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of that document, and nothing else")
     .addHelpText("after", EXAMPLE)
     .action(async (module: string | undefined, flags: ConformFlags) => {
-      if (flags.schema) {
-        context.out(`${JSON.stringify(conformJsonSchema(), null, 2)}\n`);
-        return;
-      }
       if (module === undefined)
         throw new UsageError("conform needs <module>, the engine or policy to test");
       done(await conform(context, module, flags));

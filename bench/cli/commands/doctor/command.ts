@@ -1,8 +1,8 @@
 // `ringbench doctor`: checks whether this machine is fit for benchmarks, and suggests remedies.
 
 import { Command } from "commander";
-import { z } from "zod";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
+import type { DoctorDocument } from "../../../../reports/model/doctor.ts";
 import { type Fitness, fitnessOf, worstFirst } from "../../../doctor/check.ts";
 import { captureEnvironment, freeBytesAt } from "../../../doctor/environment.ts";
 import { examine } from "../../../doctor/examine.ts";
@@ -25,40 +25,14 @@ would distort results, 2 if too little could be measured.`;
 interface DoctorFlags {
   readonly dir?: string;
   readonly json?: true;
-  readonly schema?: true;
 }
-
-/** The document of `--json`, a public format: only additions are allowed. */
-const doctorSchema = z.object({
-  schemaVersion: z.literal(1),
-  fit: z.boolean(),
-  /** Whether Ctrl-C ended the measurements early. */
-  partial: z.boolean(),
-  /** Checks, the worst first. */
-  checks: z.array(
-    z.object({
-      name: z.string(),
-      state: z.enum(["good", "poor", "unknown"]),
-      found: z.string(),
-      /** Remedy; empty when nothing is wrong. */
-      cure: z.string(),
-    }),
-  ),
-});
 
 export function doctorVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("doctor")
     .option("--dir <dir>", "folder for the data of benchmarks", "results")
     .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of that document, and nothing else")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: DoctorFlags) => {
-      if (flags.schema) {
-        const schema = z.toJSONSchema(doctorSchema, { io: "input" });
-        const title = "What ringbench doctor found";
-        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
-        return;
-      }
       done(await doctor(context, flags));
     });
 }
@@ -80,8 +54,11 @@ async function doctor(context: CliContext, flags: DoctorFlags): Promise<Exit> {
     const checks = worstFirst(found);
     const fitness = fitnessOf(checks);
     const partial = interrupt.signal.aborted;
-    const document: z.input<typeof doctorSchema> = {
-      ...{ schemaVersion: 1, fit: fitness === "fit", partial, checks },
+    const document: DoctorDocument = {
+      schemaVersion: 1,
+      fit: fitness === "fit",
+      partial,
+      checks,
     };
     context.out(flags.json === true ? `${JSON.stringify(document)}\n` : doctorText(checks));
     if (!partial) return EXITS[fitness];

@@ -2,6 +2,7 @@
 
 import { Command } from "commander";
 import { spread } from "../../../../reports/analysis/groups.ts";
+import type { CalibrationDocument } from "../../../../reports/model/gate.ts";
 import { alignCells } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { fewestRuns, findFamily, type GateRules, judge } from "../../../methods/gate/judge.ts";
@@ -127,7 +128,7 @@ async function runsOf(
   return sets.length < RUNS_MIN ? undefined : mergeRuns(sets);
 }
 
-function documentOf(found: readonly Calibration[]) {
+function documentOf(found: readonly Calibration[]): CalibrationDocument {
   return {
     metrics: found.map(({ metric, variation, smallest }) => ({
       name: metric.name,

@@ -6,10 +6,10 @@ import type { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { parseResult } from "../../../../reports/index.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
+import type { GateAbDocument, GateDocument, GateVerdict } from "../../../../reports/model/gate.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import {
   DEFAULT_RULES,
-  type GateVerdict,
   type Judgement,
   type JudgementOptions,
 } from "../../../methods/gate/judge.ts";
@@ -169,7 +169,7 @@ export function tellJudgement(
   context: CliContext,
   judgement: Judgement,
   flags: OutputFlags,
-  more: Readonly<Record<string, unknown>> = {},
+  more?: Omit<GateAbDocument, keyof GateDocument>,
 ): Exit {
   const document = { ...gateDocument(judgement), ...more };
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : judgementText(judgement));

@@ -5,6 +5,7 @@ import path from "node:path";
 import { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { trendHtml } from "../../../../reports/index.ts";
+import type { GateHistoryDocument } from "../../../../reports/model/gate.ts";
 import {
   analyzeSeries,
   CHANGE_POINT_DEFAULTS,
@@ -104,7 +105,8 @@ function addResults(
   const added = addToHistory(db, sets);
   const known = sets.length - added;
   const told = known === 0 ? "" : `, ${known} there already`;
-  context.out(json ? `${JSON.stringify({ added, known })}\n` : `added ${added}${told}\n`);
+  const document: GateHistoryDocument = { added, known };
+  context.out(json ? `${JSON.stringify(document)}\n` : `added ${added}${told}\n`);
 }
 
 /** Throws GateError for a result without usable runs. */
@@ -216,7 +218,8 @@ function tellSeries(context: CliContext, file: string, flags: SeriesFlags): void
   }
   const changePoints = changes.map(({ index }) => index);
   if (flags.json) {
-    context.out(`${JSON.stringify({ changePoints })}\n`);
+    const document: GateHistoryDocument = { changePoints };
+    context.out(`${JSON.stringify(document)}\n`);
     return;
   }
   const lines = changes.map(({ index, meanBefore, meanAfter, p }) => {

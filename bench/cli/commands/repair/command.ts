@@ -6,12 +6,12 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import { z } from "zod";
 import { dataFiles } from "../../../../engines/storage/file-tree.ts";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
 import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
 import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
+import type { RepairDocument } from "../../../../reports/model/repair.ts";
 import { formatCount, shellWord } from "../../../../reports/text/format.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkReadable, warnOfLeftovers } from "../../../system/folders.ts";
@@ -38,52 +38,7 @@ interface RepairFlags {
   readonly out?: string;
   readonly engine?: string;
   readonly json?: true;
-  readonly schema?: true;
 }
-
-const keysSchema = z.array(z.string());
-
-/**
- * The document of `--json`, a public format: only additions are allowed. A key is its text, or "0x"
- * and hexadecimal digits if it is not UTF-8 or begins with "0x" itself.
- */
-const repairSchema = z.object({
-  schemaVersion: z.literal(1),
-  dir: z.string(),
-  /** The new folder; absent when nothing could be read. */
-  out: z.string().optional(),
-  saved: z.enum(["all", "part", "nothing"]),
-  recordsSaved: z.int(),
-  stores: z.array(z.object({ dir: z.string(), engine: z.string(), recordsSaved: z.int() })),
-  lost: z.array(
-    z.object({
-      file: z.string(),
-      /** Offset in bytes. */
-      offset: z.int(),
-      bytes: z.int(),
-      message: z.string(),
-      /** The number of lost keys that are known, of which `keys` has the first 32 MiB. */
-      keyCount: z.int(),
-      keys: keysSchema,
-      /** Whether other keys may be lost whose names are gone as well. */
-      hasNameless: z.boolean(),
-      /** In a table, lost keys are between these, inclusive. */
-      from: z.string().optional(),
-      to: z.string().optional(),
-    }),
-  ),
-  /** Keys whose values may be older than the last, or that may have been deleted. */
-  older: z.array(z.object({ dir: z.string(), keyCount: z.int(), keys: keysSchema })),
-  /**
-   * Where lost keys are not certain: of `count` other values, which are from before the loss, at
-   * most `atMost` may be older than the last.
-   */
-  suspect: z.array(
-    z.object({ file: z.string(), offset: z.int(), count: z.int(), atMost: z.int() }),
-  ),
-  notes: z.array(z.object({ file: z.string(), message: z.string(), keys: keysSchema.optional() })),
-});
-type RepairDocument = z.input<typeof repairSchema>;
 
 export function repairVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("repair")
@@ -91,15 +46,8 @@ export function repairVerb(context: CliContext, done: (exit: Exit) => void): Com
     .option("--out <new>", "the folder to write, which must not exist")
     .option("--engine <name>", "the engine, if it cannot be detected")
     .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of that document, and nothing else")
     .addHelpText("after", EXAMPLE)
     .action(async (dir: string | undefined, flags: RepairFlags) => {
-      if (flags.schema) {
-        const schema = z.toJSONSchema(repairSchema, { io: "input" });
-        const title = "What ringbench repair saved";
-        context.out(`${JSON.stringify({ title, ...schema }, null, 2)}\n`);
-        return;
-      }
       if (dir === undefined) throw new UsageError("repair needs <dir>, a data folder");
       if (flags.out === undefined) throw new UsageError("repair needs --out, a new folder");
       if (flags.engine !== undefined) oneOf("engine for repair", flags.engine, ENGINES);

@@ -9,6 +9,7 @@ import type { HistogramPaths } from "../../../../reports/files/write.ts";
 import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
 import { type FaultResult, parseDocument } from "../../../../reports/model/fault-result.ts";
 import type { Result } from "../../../../reports/model/result.ts";
+import type { ReportDocument } from "../../../../reports/model/written-files.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, resultFile } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
@@ -117,7 +118,7 @@ async function write(
   texts: readonly string[],
   labels: string[],
   save: typeof saveFile,
-) {
+): Promise<ReportDocument> {
   const faults = documents.find((each) => each.kind === "faults");
   if (faults === undefined) {
     const options = documents.length > 1 ? { labels } : {};

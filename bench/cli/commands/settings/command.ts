@@ -9,6 +9,10 @@ import {
 import type { EngineModule } from "../../../../engines/engine.ts";
 import { settingDefault } from "../../../../engines/options.ts";
 import { engineNames, loadEngine } from "../../../../engines/registry.ts";
+import type {
+  DeclaredEngine,
+  SettingsDocument,
+} from "../../../../reports/model/engine-settings.ts";
 import { parseBytes } from "../../../spec/numbers.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -41,7 +45,8 @@ export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): 
       }
       if (flags.json) {
         const engines = modules.map((module) => documentOf(module, cacheBytes));
-        context.out(`${JSON.stringify({ cacheBytes, engines })}\n`);
+        const document: SettingsDocument = { cacheBytes, engines };
+        context.out(`${JSON.stringify(document)}\n`);
         return;
       }
       const title = `Defaults and profiles for ${settingValueText("Bytes", cacheBytes)} of cache`;
@@ -58,9 +63,9 @@ async function loadFor(name: string, cacheBytes: number): Promise<EngineModule> 
   throw new UsageError(`engine ${name} with a cache of ${cacheBytes} bytes: ${wrong}`);
 }
 
-function documentOf(module: EngineModule, cacheBytes: number) {
+function documentOf(module: EngineModule, cacheBytes: number): DeclaredEngine {
   const settings = Object.entries(declaredSettings(module, cacheBytes)).map(([name, spec]) => {
-    return [name, { ...spec, default: settingDefault(spec) }];
+    return [name, { ...spec, default: settingDefault(spec) }] as const;
   });
   return {
     name: module.name,

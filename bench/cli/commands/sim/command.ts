@@ -3,13 +3,17 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import { z } from "zod";
 import type { Scenario } from "../../../../cluster/simulation/scenario.ts";
 import { SCENARIOS } from "../../../../cluster/simulation/scenarios.ts";
 import { type KeptPart, keepAll } from "../../../../cluster/simulation/shrink.ts";
 import { drawPlan, type SimulationResult } from "../../../../cluster/simulation/simulate.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import {
+  type LedgerRun,
+  ledgerRunSchema,
+  type SimDocument,
+} from "../../../../reports/model/sim.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { captureEnvironment } from "../../../doctor/environment.ts";
 import { makeResult } from "../../../measure/result.ts";
@@ -21,7 +25,7 @@ import { readInput } from "../../../system/input-file.ts";
 import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { onlyFlags, type SimDocument, simDocument, simJsonSchema, simText } from "./document.ts";
+import { onlyFlags, simDocument, simText } from "./document.ts";
 import type { SimNote, SimTask } from "./thread.ts";
 
 /**
@@ -71,7 +75,6 @@ interface SimFlags {
   readonly ledger?: string;
   readonly out?: string;
   readonly json?: true;
-  readonly schema?: true;
 }
 
 export function simVerb(context: CliContext, done: (exit: Exit) => void): Command {
@@ -89,13 +92,8 @@ export function simVerb(context: CliContext, done: (exit: Exit) => void): Comman
     .option("--ledger <file>", "run seeds that are missing in this file, and add them")
     .option("--out <dir>", `write a report of the first ${ROWS_MAX} seeds over time`)
     .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of that document, and nothing else")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: SimFlags) => {
-      if (flags.schema) {
-        context.out(`${JSON.stringify(simJsonSchema(), null, 2)}\n`);
-        return;
-      }
       done(await sim(context, flags));
     });
 }
@@ -330,18 +328,6 @@ function saveSimReport(
   return saveReport(out, result);
 }
 
-const runSchema = z.object({
-  scenario: z.string(),
-  minutes: z.number(),
-  firstSeed: z.int(),
-  seeds: z.int(),
-  virtualHours: z.number(),
-  operations: z.int(),
-  digest: z.string(),
-  violations: z.array(z.object({ checker: z.string(), seed: z.int() })),
-});
-type LedgerRun = z.infer<typeof runSchema>;
-
 /**
  * A log of all simulation runs, one line each. The next run continues after the seeds in it, so
  * that nightly runs always cover new seeds.
@@ -388,7 +374,7 @@ class SimLedger {
 
 function readRun(line: string, file: string, number: number): LedgerRun {
   try {
-    return runSchema.parse(JSON.parse(line));
+    return ledgerRunSchema.parse(JSON.parse(line));
   } catch {
     throw new UsageError(`${file}:${number} is no line of a ledger: give another --ledger file`);
   }

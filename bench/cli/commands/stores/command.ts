@@ -3,6 +3,7 @@
 
 import { Command } from "commander";
 import { DURABILITIES } from "../../../../engines/engine.ts";
+import type { StartedStore } from "../../../../reports/model/cluster.ts";
 import { oneLine } from "../../../../reports/text/plain-text.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Lacking, STORE_CASES } from "../../../stores/served/conformance.ts";
@@ -102,7 +103,8 @@ async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Pro
     const endCommands = await openCommands(context, flags.dir, commanded);
     try {
       const { address, names } = servers;
-      if (flags.json) context.out(`${JSON.stringify({ address, servers: names })}\n`);
+      const document: StartedStore = { address, servers: names };
+      if (flags.json) context.out(`${JSON.stringify(document)}\n`);
       else context.out(`${names.join(", ")}: all serve. Ctrl-C ends them.\n--store ${address}\n`);
       while (!interrupt.signal.aborted) {
         commanded.tellChanges();

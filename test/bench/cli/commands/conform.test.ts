@@ -7,9 +7,9 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { ConformDocument } from "../../../../bench/cli/commands/conform/document.ts";
 import { conformanceCases, runConformanceCase } from "../../../../engines/conformance/suite.ts";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
+import type { ConformDocument } from "../../../../reports/model/conform.ts";
 import { engine as base } from "../../../fixtures/base-engine.ts";
 import { cli } from "../run-cli.ts";
 

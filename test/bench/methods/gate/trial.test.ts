@@ -2,8 +2,9 @@
 // has: `RINGBENCH_NIGHTLY=1 npx vitest run test/bench/methods/gate/trial.test.ts` prints its table.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES, type GateVerdict } from "../../../../bench/methods/gate/judge.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/judge.ts";
 import { inTurn, type Look, runTrial } from "../../../../bench/methods/gate/trial.ts";
+import type { GateVerdict } from "../../../../reports/model/gate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { type Noise, noisyRuns } from "./noise.ts";
 

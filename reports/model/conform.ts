@@ -1,7 +1,7 @@
-// The document of `conform --json`, a public format: only additions are allowed.
+// The document of `conform --json`.
 
 import { z } from "zod";
-import { resultSchema } from "../../../../reports/model/result.ts";
+import { resultSchema } from "./result.ts";
 
 const caseSchema = z.object({
   name: z.string(),
@@ -23,7 +23,7 @@ const caseSchema = z.object({
   repeat: z.string().optional(),
 });
 
-const conformSchema = z.object({
+export const conformSchema = z.object({
   schemaVersion: z.literal(1),
   module: z.string(),
   /** `lsm` for a compaction policy. */
@@ -55,8 +55,3 @@ const conformSchema = z.object({
 });
 
 export type ConformDocument = z.infer<typeof conformSchema>;
-
-export function conformJsonSchema(): Record<string, unknown> {
-  const schema = z.toJSONSchema(conformSchema, { io: "input" });
-  return { title: "What ringbench conform found", ...schema };
-}

@@ -1,0 +1,42 @@
+// The document of `settings --json`: what engines declare about their settings.
+
+import { z } from "zod";
+
+const valueSchema = z.union([z.string(), z.number(), z.boolean()]);
+
+/** Values of engine settings, by name. */
+export const settingValuesSchema = z.record(z.string(), valueSchema);
+
+const settingSchema = z.object({
+  kind: z.enum(["boolean", "integer", "choice", "module"]),
+  meaning: z.string(),
+  default: valueSchema,
+  /** The default in words, if it follows from the cache or from other settings. */
+  defaultText: z.string().optional(),
+  /** The range of an integer, inclusive. */
+  min: z.number().optional(),
+  max: z.number().optional(),
+  /** The values of a choice. */
+  values: z.array(z.string()).readonly().optional(),
+  /** What the range does not say, such as a dependence on another setting. */
+  rangeNote: z.string().optional(),
+});
+
+const engineSchema = z.object({
+  name: z.string(),
+  description: z.string(),
+  settings: z.record(z.string(), settingSchema),
+  /** The settings that `choose --try` measures. */
+  profiles: z
+    .array(z.object({ name: z.string(), why: z.string(), settings: settingValuesSchema }))
+    .readonly(),
+});
+
+export const engineSettingsSchema = z.object({
+  /** The size of the cache, on which some defaults and profiles depend. */
+  cacheBytes: z.number(),
+  engines: z.array(engineSchema),
+});
+
+export type DeclaredEngine = z.infer<typeof engineSchema>;
+export type SettingsDocument = z.infer<typeof engineSettingsSchema>;

@@ -1,0 +1,115 @@
+// The documents of `gate`.
+
+import { z } from "zod";
+
+const textsSchema = z.record(z.string(), z.string());
+const verdictSchema = z.enum(["regressed", "improved", "unchanged", "new", "insufficient"]);
+const trendVerdictSchema = verdictSchema.exclude(["new"]);
+
+/** Of `gate compare`. */
+export const gateSchema = z.object({
+  verdict: verdictSchema,
+  metrics: z.array(
+    z.object({
+      name: z.string(),
+      unit: z.string(),
+      /** Median over the runs; null without runs. */
+      base: z.number().nullable(),
+      head: z.number().nullable(),
+      /** Positive when the metric rose, whether that is better or worse; null when untested. */
+      changePercent: z.number().nullable(),
+      /** Interval of the change at a confidence of 1 - alpha; null with too few runs. */
+      ciPercent: z.tuple([z.number(), z.number()]).nullable(),
+      /** Exact two-sided p; adjustedP is corrected for the number of metrics. */
+      p: z.number(),
+      adjustedP: z.number(),
+      runs: z.object({ base: z.number(), head: z.number() }),
+      verdict: verdictSchema,
+      reason: z.string().optional(),
+      /** For `insufficient`: approximate number of runs per side that would suffice. */
+      runsNeeded: z.number().optional(),
+    }),
+  ),
+  differences: z.array(z.string()).readonly(),
+  notes: z.array(z.string()).readonly(),
+  rules: z.object({ alpha: z.number(), minChangePercent: z.number() }),
+});
+
+/** Of `gate ab`. */
+export const gateAbSchema = gateSchema.extend({
+  /** The folder or commit that head was compared with, and why this one. */
+  base: z.object({ version: z.string(), reason: z.string() }),
+});
+
+export const calibrationSchema = z.object({
+  metrics: z.array(
+    z.object({
+      name: z.string(),
+      runs: z.int(),
+      /** Standard deviation between the runs, relative to their mean. */
+      variationPercent: z.number(),
+      /** The smallest detectable slowdown by the number of runs per side; null above 300 %. */
+      smallestSlowdownPercent: z.record(z.string(), z.number().nullable()),
+    }),
+  ),
+});
+
+const trendSchema = z.object({
+  verdict: trendVerdictSchema,
+  metrics: z.array(
+    z.object({
+      name: z.string(),
+      unit: z.string(),
+      machine: textsSchema,
+      configuration: textsSchema,
+      conditions: z.array(z.string()).readonly(),
+      /** Whether the newest commit has the metric; others do not count for the overall verdict. */
+      current: z.boolean(),
+      results: z.number(),
+      verdict: trendVerdictSchema,
+      /** Sentences that qualify the verdict; absent without any. */
+      notes: z.array(z.string()).readonly().optional(),
+      changePoints: z.array(
+        z.object({
+          /** Index of the first result on the new level, from the oldest. */
+          index: z.number(),
+          /** The change came after the first commit and by the second, with 95 % confidence. */
+          commits: z.tuple([z.string().nullable(), z.string().nullable()]),
+          startedAt: z.string(),
+          before: z.number(),
+          after: z.number(),
+          /** Positive when the metric rose, whether that is better or worse; null from 0. */
+          changePercent: z.number().nullable(),
+          p: z.number(),
+          verdict: z.enum(["regressed", "improved"]),
+        }),
+      ),
+      /** Results that were left out of the search for changes; absent without any. */
+      outliers: z
+        .array(
+          z.object({
+            index: z.number(),
+            commit: z.string().nullable(),
+            value: z.number(),
+          }),
+        )
+        .optional(),
+    }),
+  ),
+});
+
+export const gateHistorySchema = z.union([
+  trendSchema,
+  /** With `--add`: how many results were new, and how many the history had already. */
+  z.object({ added: z.int(), known: z.int() }),
+  /** With `--series`: the index of the first value on each new level. */
+  z.object({ changePoints: z.array(z.int()) }),
+]);
+
+export type GateVerdict = z.infer<typeof verdictSchema>;
+export type GateDocument = z.infer<typeof gateSchema>;
+export type GateAbDocument = z.infer<typeof gateAbSchema>;
+export type CalibrationDocument = z.infer<typeof calibrationSchema>;
+export type TrendVerdict = z.infer<typeof trendVerdictSchema>;
+export type TrendDocument = z.infer<typeof trendSchema>;
+export type GateHistoryDocument = z.infer<typeof gateHistorySchema>;

@@ -1,0 +1,27 @@
+// The documents of `report` and `charts`: the paths of the files that they wrote.
+
+import { z } from "zod";
+
+const pathsSchema = z.array(z.string()).readonly();
+
+/** The report of `engines --suite faults` has only these files. */
+const pagePathsSchema = z.object({ html: z.string(), results: pathsSchema });
+
+const allPathsSchema = pagePathsSchema.extend({
+  rowsCsv: z.string(),
+  mediansCsv: z.string(),
+  intervalsCsv: z.string(),
+  eventsCsv: z.string(),
+  samplesCsv: z.string(),
+  /** HdrHistogram interval logs, and percentile distributions. */
+  hlogs: pathsSchema,
+  hgrms: pathsSchema,
+});
+
+export const reportPathsSchema = z.union([allPathsSchema, pagePathsSchema]);
+export const chartPathsSchema = z.object({ files: pathsSchema });
+
+/** Each path begins with the given folder. */
+export type ReportPaths = z.infer<typeof allPathsSchema>;
+export type ReportDocument = z.infer<typeof reportPathsSchema>;
+export type ChartPaths = z.infer<typeof chartPathsSchema>;

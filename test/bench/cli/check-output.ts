@@ -1,0 +1,49 @@
+// Checks what a command printed with `--json` against its schema. Unlike a reader of the document,
+// it refuses unknown fields, so that no field is printed without being in the schema.
+
+import { z } from "zod";
+import { DOCUMENTS, type DocumentName } from "../../../reports/model/documents.ts";
+
+/** With these flags a command prints something else than its document. */
+const OTHER_OUTPUT = ["--help", "-h", "--schema", "--list", "--case"];
+
+/** Throws if a line of the output differs from the schema of the command. */
+export function checkOutput(argv: readonly string[], out: string): void {
+  const args = argv.includes("--") ? argv.slice(0, argv.indexOf("--")) : argv;
+  if (!args.includes("--json") || args.some((arg) => OTHER_OUTPUT.includes(arg))) return;
+  // The plan of a dry run has no schema.
+  if (args.includes("--dry-run") && args[0] !== "cluster") return;
+  for (const line of out.split("\n").filter((each) => each !== "")) {
+    const value: unknown = JSON.parse(line);
+    const problems = listDocuments(args).map((name) => findProblem(name, value));
+    if (problems.includes(undefined)) continue;
+    throw new Error(`${args.join(" ")} does not follow its schema: ${problems.join("; ")}`);
+  }
+}
+
+function listDocuments([command, subcommand]: readonly string[]): DocumentName[] {
+  const names = Object.keys(DOCUMENTS) as DocumentName[];
+  // `run` also runs the command that a file or a result contains.
+  const commands = command === "run" ? ["run", "choose", "engines", "quorum"] : [command];
+  return names.filter((name) => {
+    const [first, second = "--"] = name.split(" ");
+    return commands.includes(first) && (second.startsWith("--") || second === subcommand);
+  });
+}
+
+function findProblem(name: DocumentName, value: unknown): string | undefined {
+  const parsed = DOCUMENTS[name].schema.safeParse(value);
+  if (!parsed.success) return `${name}: ${z.prettifyError(parsed.error)}`;
+  const unknown = new Set(listDropped(value, parsed.data, ""));
+  return unknown.size === 0 ? undefined : `${name}: unknown fields ${[...unknown].join(", ")}`;
+}
+
+/** Returns the paths of the fields that parsing has dropped, since the schema lacks them. */
+function listDropped(value: unknown, parsed: unknown, path: string): string[] {
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([key, child]) => {
+    const at = Array.isArray(value) ? `${path}[]` : `${path}.${key}`;
+    const kept = (parsed as Record<string, unknown>)[key];
+    return kept === undefined ? [at] : listDropped(child, kept, at);
+  });
+}
