@@ -207,10 +207,18 @@ export function needIn(
   consistency: Consistency,
   operation: "read" | "write",
 ): QuorumNeed {
-  const keyspace = createKeyspace({ name: "data", replicas });
-  const of = { ...placed(keyspace, replicas), localDc: dc, pending: [], operation };
-  return needOf(consistency, of);
+  const key = JSON.stringify(replicas);
+  let placement = placements.get(key);
+  if (placement === undefined) {
+    placement = placed(createKeyspace({ name: "data", replicas }), replicas);
+    placements.set(key, placement);
+  }
+  const { keyspace, topology } = placement;
+  return needOf(consistency, { keyspace, topology, localDc: dc, pending: [], operation });
 }
+
+/** The summary of each row asks for several needs, and building a ring takes most of the time. */
+const placements = new Map<string, ReturnType<typeof placed>>();
 
 /** A ring with the given number of nodes per data centre, for computing a keyspace's needs. */
 function placed(keyspace: Keyspace, centres: ByCentre) {

@@ -49,17 +49,27 @@ export function quantileOfNormal(probability: number): number {
   return findQuantile(probability, Number.POSITIVE_INFINITY, (z) => 2 * normalBelow(-z));
 }
 
-/** A ranking needs the same quantiles for each of its pairs, and a bisection has 60 steps. */
-const quantiles = new Map<string, number>();
+/**
+ * A ranking needs the same quantiles for each of its pairs, and a bisection has 60 steps. The keys
+ * are the probability and then the degrees of freedom, since formatting them as one is slow.
+ */
+const quantiles = new Map<number, Map<number, number>>();
 
 function findQuantile(
   probability: number,
   degreesOfFreedom: number,
   pOf: (value: number) => number,
 ): number {
-  const key = `${probability} ${degreesOfFreedom}`;
-  const quantile = quantiles.get(key) ?? exceededWith(probability, pOf);
-  quantiles.set(key, quantile);
+  let known = quantiles.get(probability);
+  if (known === undefined) {
+    known = new Map();
+    quantiles.set(probability, known);
+  }
+  let quantile = known.get(degreesOfFreedom);
+  if (quantile === undefined) {
+    quantile = exceededWith(probability, pOf);
+    known.set(degreesOfFreedom, quantile);
+  }
   return quantile;
 }
 

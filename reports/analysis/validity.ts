@@ -103,8 +103,9 @@ function isMeasuredAfterCompactions(row: Row, { name }: Metric): boolean {
 }
 
 /** The wait after a run ends when the engine stops working, even if it has compactions left. */
-function findUnpaidDebt({ settled, compactionLeftBytes = 0, ...row }: Row): string | undefined {
-  const isUnpaid = settled && compactionLeftBytes > DEBT_MAX * row.records * row.valueBytes;
+function findUnpaidDebt(row: Row): string | undefined {
+  const { settled, compactionLeftBytes = 0, records, valueBytes } = row;
+  const isUnpaid = settled && compactionLeftBytes > DEBT_MAX * records * valueBytes;
   return isUnpaid ? `it left ${formatBytes(compactionLeftBytes)} of compactions undone` : undefined;
 }
 
