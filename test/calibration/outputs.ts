@@ -78,11 +78,19 @@ export function askSite(result: Result): Answer {
   };
 }
 
+const { layout } = new Histogram();
+/** The keys are cells of the layout: a few thousand of them serve all generated runs. */
+const encodedLatencies = new Map<number, string>();
+
 /** Each run has one latency, so its histogram has one value. */
 function encodeLatency(latencyNs: number): string {
-  const histogram = new Histogram();
-  histogram.record(Math.round(latencyNs));
-  return encodeBase64(histogram);
+  const cell = layout.indexOf(Math.round(latencyNs));
+  if (!encodedLatencies.has(cell)) {
+    const histogram = new Histogram();
+    histogram.addToCell(cell, 1);
+    encodedLatencies.set(cell, encodeBase64(histogram));
+  }
+  return encodedLatencies.get(cell)!;
 }
 
 const QUORUM = { count: 2 };

@@ -2,6 +2,7 @@
 // policy promises. Method: tables that are only facts and the keys in them, merged by brute
 // force; every plan is held against the definition of what may be older.
 
+import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
 import {
   type CompactionPlan,
@@ -76,17 +77,20 @@ function ageOf(version: TreeVersion, table: Table): number {
   return 1000 + version.levels.findIndex((tables) => tables.includes(table));
 }
 
-/** The definition of a plan that cannot change an answer. */
+/**
+ * The definition of a plan that cannot change an answer. It uses `assert`, since `expect` would
+ * take most of the time of this file.
+ */
 function expectSound(version: TreeVersion, plan: CompactionPlan, what: string): void {
   const inputs = plan.groups.flat();
-  expect(new Set(inputs).size, `${what}: an input twice`).toBe(inputs.length);
+  assert.equal(new Set(inputs).size, inputs.length, `${what}: an input twice`);
   const others = version.tables().filter((table) => !inputs.includes(table));
   const older = new Set(plan.older.flat());
   for (const input of inputs) {
     for (const other of others) {
       if (!overlaps(input, other)) continue;
       const isOlder = ageOf(version, other) > ageOf(version, input);
-      if (isOlder) expect(older.has(other), `${what}: an older table is forgotten`).toBe(true);
+      if (isOlder && !older.has(other)) expect.fail(`${what}: an older table is forgotten`);
       const outputAge = plan.toLevel === 0 ? ageOf(version, inputs.at(-1)!) : 1000 + plan.toLevel;
       const staysNewer = ageOf(version, other) < outputAge;
       // What is moved to an older place must not pass something that is older than it.
@@ -94,20 +98,21 @@ function expectSound(version: TreeVersion, plan: CompactionPlan, what: string): 
     }
   }
   for (const group of plan.groups) {
-    expect(group.length).toBeGreaterThan(0);
+    assert(group.length > 0, `${what}: an empty group`);
     for (let i = 1; i < group.length; i++) {
       const order = compareKeys(group[i - 1]!.facts.largest, group[i]!.facts.smallest);
-      expect(order, `${what}: a group ascends`).toBeLessThan(0);
+      assert(order < 0, `${what}: a group ascends`);
     }
   }
   for (const list of plan.older) {
     for (let i = 1; i < list.length; i++) {
       const order = compareKeys(list[i - 1]!.facts.largest, list[i]!.facts.smallest);
-      expect(order, `${what}: a list of older tables ascends`).toBeLessThan(0);
+      assert(order < 0, `${what}: a list of older tables ascends`);
     }
   }
   const ages = plan.groups.map((group) => ageOf(version, group[0]!));
-  expect(ages, `${what}: newest group first`).toEqual([...ages].sort((a, b) => a - b));
+  const ascending = ages.toSorted((a, b) => a - b);
+  assert.deepEqual(ages, ascending, `${what}: newest group first`);
 }
 
 /** A store of keys and facts. */
@@ -132,7 +137,7 @@ class Store {
   /** Follows plans until nothing is due; fails when that does not end. */
   settle(what: string): void {
     for (let round = 0; ; round++) {
-      expect(round, `${what}: compactions that do not end`).toBeLessThan(200);
+      assert(round < 200, `${what}: compactions that do not end`);
       const plan = planCompaction(this.version, this.#settings);
       if (plan === undefined) return;
       this.apply(plan, `${what}, round ${round}`);
@@ -162,9 +167,9 @@ class Store {
     const inputs = groups.flat();
     const whole = range === undefined ? inputs : groups.at(-1)!;
     const isIn = (key: string) =>
-      (range?.start === undefined || compareKeys(range.start, bytes(key)) <= 0) &&
-      (range?.end === undefined || compareKeys(bytes(key), range.end) < 0);
-    for (const table of whole) expect(this.#keys.get(table)!.every(isIn), what).toBe(true);
+      (range?.start === undefined || compareKeys(range.start, Buffer.from(key)) <= 0) &&
+      (range?.end === undefined || compareKeys(Buffer.from(key), range.end) < 0);
+    for (const table of whole) assert(this.#keys.get(table)!.every(isIn), what);
     const found = inputs.flatMap((table) => this.#keys.get(table)!).filter(isIn);
     const keys = [...new Set(found)].sort();
     const newest = Math.max(...inputs.map(({ facts }) => facts.maxSequence));

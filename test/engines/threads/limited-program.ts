@@ -22,7 +22,10 @@ export interface LimitedTask {
 /** 1,000 bytes, which LZ4 compresses to about 800. */
 function makeValue(key: number): Uint8Array {
   const random = new Random(key + 1);
-  return new Uint8Array(1000).map((_, i) => (i < 800 ? random.nextBelow(256) : 0));
+  const value = new Uint8Array(1000);
+  const words = new Int32Array(value.buffer);
+  for (let i = 0; i < 200; i++) words[i] = random.nextInt32();
+  return value;
 }
 
 async function check(engine: Engine, keys: number): Promise<void> {
