@@ -76,6 +76,15 @@ describe("the checkout is tidy", () => {
     }
   });
 
+  test("a worker starts without the schemas of results, which are slow to load", () => {
+    const [worker, schemas] = ["bench/run/execute-run.ts", "reports/model/result.ts"];
+    expect([sources.has(worker), sources.has(schemas)]).toEqual([true, true]);
+    const atStart = facts.map((file) => {
+      return { ...file, imports: file.imports.filter(({ kind }) => kind !== "dynamic") };
+    });
+    expectNone(checkApart(atStart, worker, schemas));
+  });
+
   test("clock, chance, timers, files, network, processes and threads stay in their homes", () => {
     expectNone(checkBans(facts, BANS));
   });

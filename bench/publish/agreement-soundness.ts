@@ -8,7 +8,7 @@ import {
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
 import { findMetric } from "../../reports/analysis/metrics.ts";
-import { digestOf } from "../../reports/model/published.ts";
+import { digestOf } from "../../reports/model/digest.ts";
 import type { Result } from "../../reports/model/result.ts";
 
 /** Published values have five digits. */

@@ -2,14 +2,10 @@
 
 import { addressOf } from "../../reports/analysis/address.ts";
 import { publishedText } from "../../reports/files/published-text.ts";
+import { digestOf } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
 import type { Checked } from "../../reports/model/publish.ts";
-import {
-  digestOf,
-  isPublished,
-  type Published,
-  parsePublished,
-} from "../../reports/model/published.ts";
+import { isPublished, type Published, parsePublished } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
 import { readInput } from "../system/input-file.ts";
 import { fileProblems, type Site } from "./site.ts";

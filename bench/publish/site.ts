@@ -23,6 +23,7 @@ import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
 import { addressOf } from "../../reports/analysis/address.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
+import { digestOf } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
 import {
   type Notice,
@@ -30,7 +31,7 @@ import {
   type SiteSettings,
   settingsSchema,
 } from "../../reports/model/publish.ts";
-import { digestOf, type Published, parsePublished } from "../../reports/model/published.ts";
+import { type Published, parsePublished } from "../../reports/model/published.ts";
 import { type Listed, listAll, questionsOf } from "../../reports/site/catalogue.ts";
 import {
   dataPath,

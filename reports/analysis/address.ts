@@ -3,7 +3,8 @@
 // Invariant: the address of a result follows from when and where it was measured, and from nothing
 // that anybody chooses afterwards.
 
-import { digestOf, resumeTimes } from "../model/published.ts";
+import { digestOf } from "../model/digest.ts";
+import { resumeTimes } from "../model/published.ts";
 import type { Result } from "../model/result.ts";
 import { machineKey } from "./groups.ts";
 

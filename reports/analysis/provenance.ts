@@ -1,6 +1,6 @@
 // Identifies the machine and the code that measured a row, and recognises rows that were copied.
 
-import { digestOf, rounded } from "../model/published.ts";
+import { digestOf, rounded } from "../model/digest.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 
 /** Changes to other files of a checkout, such as experiments and docs, do not affect rows. */

@@ -3,7 +3,8 @@
 import { NOT_FOUND } from "../analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
 import type { Choice } from "../model/choice.ts";
-import { columnsOf, digestOf, type Publisher, rounded } from "../model/published.ts";
+import { digestOf, rounded } from "../model/digest.ts";
+import { columnsOf, type Publisher } from "../model/published.ts";
 import type { Result, Row } from "../model/result.ts";
 
 export const PUBLISHED_BYTES_WANTED = 50_000;

@@ -4,8 +4,8 @@
 //  2. The rows stand in columns, so each name is written once, and so is a value that all have.
 //  3. The checksum covers everything else. It shows a change, not who made it.
 
-import { createHash } from "node:crypto";
 import { z } from "zod";
+import { digestOf, isRecord, rounded } from "./digest.ts";
 import { checkVersion, parseJson, ReportError } from "./document.ts";
 import { checkDocument, type Result, type Row, resultSchema } from "./result.ts";
 
@@ -40,15 +40,6 @@ export function resumeTimes({ startedAt, sessions = [] }: Result): string[] {
   return sessions.map((session) => session.startedAt).filter((at) => at !== startedAt);
 }
 
-/** The SHA-256 of a value, whatever the order of its fields. */
-export function digestOf(value: unknown): string {
-  const text = JSON.stringify(value, (_name, each) => {
-    if (!isRecord(each)) return each;
-    return Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)));
-  });
-  return createHash("sha256").update(text).digest("hex");
-}
-
 export function isPublished(document: unknown): boolean {
   return isRecord(document) && "columns" in document;
 }
@@ -71,19 +62,10 @@ export function parseAnyResult(text: string, source: string): Result {
   return checkDocument(document, resultSchema, source);
 }
 
-/** No measurement has more than five digits; counts and sizes stay exact. */
-export function rounded(value: unknown): unknown {
-  return typeof value === "number" && !Number.isInteger(value) ? +value.toPrecision(5) : value;
-}
-
 // Columns. Paths are JSON pointers (RFC 6901) without their first slash.
 
 type Columns = z.infer<typeof fileSchema>["columns"];
 type Fields = Record<string, unknown>;
-
-function isRecord(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
 
 export function columnsOf(rows: readonly Row[]): Columns {
   const columns = new Map<string, unknown[]>();

@@ -30,7 +30,8 @@ import {
 import { formatCsv } from "../files/csv-text.ts";
 import type { Outcome } from "../model/agreement.ts";
 import type { Choice } from "../model/choice.ts";
-import { digestOf, type Published } from "../model/published.ts";
+import { digestOf } from "../model/digest.ts";
+import type { Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import {
   describeStartsNeeded,

@@ -8,7 +8,7 @@ import { Site } from "../../../bench/publish/site.ts";
 import { ringbenchVersion } from "../../../bench/system/package-info.ts";
 import { addressOf } from "../../../reports/analysis/address.ts";
 import { publishedText } from "../../../reports/files/published-text.ts";
-import { digestOf } from "../../../reports/model/published.ts";
+import { digestOf } from "../../../reports/model/digest.ts";
 import { changedEngine } from "../../support/changed-engine.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDir } from "../cli/new-dir.ts";
