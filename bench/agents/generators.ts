@@ -11,7 +11,11 @@ import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Engine, EngineHandle } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { workerEntry, workerExecArgv } from "../../engines/threads/worker-entry.ts";
+import {
+  workerEntry,
+  workerEnvironment,
+  workerExecArgv,
+} from "../../engines/threads/worker-entry.ts";
 import type { Progress } from "../measure/loop.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import { hasOwnParts, type Measured, type SharedWorkload } from "../measure/shared-workload.ts";
@@ -222,6 +226,7 @@ interface Thread {
 function newThread(): Thread {
   const worker = new Worker(workerEntry(CODE), {
     execArgv: workerExecArgv(),
+    env: workerEnvironment(),
     trackUnmanagedFds: false,
   });
   const gone = new Promise((resolve) => worker.once("exit", resolve));

@@ -16,7 +16,7 @@ import type { File, FileSystem } from "../storage/filesystem.ts";
 import { nodeFileSystem, turn } from "../storage/machine.ts";
 import { freeAddressSpaceBytes } from "../storage/process-limits.ts";
 import { isAddressSpaceScarce } from "../storage/wasm.ts";
-import { workerEntry, workerExecArgv } from "../threads/worker-entry.ts";
+import { workerEntry, workerEnvironment, workerExecArgv } from "../threads/worker-entry.ts";
 import { runJob } from "./compaction.ts";
 import {
   engineError,
@@ -275,5 +275,6 @@ class JobThread {
  */
 function environment(): NodeJS.ProcessEnv {
   const NODE_COMPILE_CACHE = getCompileCacheDir();
-  return NODE_COMPILE_CACHE === undefined ? process.env : { ...process.env, NODE_COMPILE_CACHE };
+  const env = workerEnvironment();
+  return NODE_COMPILE_CACHE === undefined ? env : { ...env, NODE_COMPILE_CACHE };
 }

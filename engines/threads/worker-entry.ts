@@ -33,3 +33,12 @@ export function workerExecArgv(given: readonly string[] = process.execArgv): str
   }
   return flags.filter((flag) => SHARED_FLAGS.some((each) => each.test(flag.join("=")))).flat();
 }
+
+/**
+ * Returns the `env` of a worker. Under `node --watch`, a variable makes a worker report each of its
+ * imports on its `parentPort` (lib/internal/modules/esm/loader.js), among our own messages.
+ */
+export function workerEnvironment(): NodeJS.ProcessEnv {
+  const { WATCH_REPORT_DEPENDENCIES, ...others } = process.env;
+  return WATCH_REPORT_DEPENDENCIES === undefined ? process.env : others;
+}

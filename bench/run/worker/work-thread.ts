@@ -9,7 +9,11 @@
 
 import assert from "node:assert";
 import { parentPort, Worker } from "node:worker_threads";
-import { workerEntry, workerExecArgv } from "../../../engines/threads/worker-entry.ts";
+import {
+  workerEntry,
+  workerEnvironment,
+  workerExecArgv,
+} from "../../../engines/threads/worker-entry.ts";
 import { Exit, type OnOutput } from "../../system/usage.ts";
 import { failureOf, ToldFailure, type VerbFailure } from "../failure.ts";
 
@@ -52,7 +56,10 @@ export class WorkThread<Task, Note, Result> {
 
   private constructor(file: URL, outOfMemory: string | undefined) {
     this.#file = file.href;
-    this.#worker = new Worker(workerEntry(file), { execArgv: workerExecArgv() });
+    this.#worker = new Worker(workerEntry(file), {
+      execArgv: workerExecArgv(),
+      env: workerEnvironment(),
+    });
     for (const stream of STREAMS) {
       // With the options `stdout` and `stderr`, an idle thread would keep the process alive.
       const output = this.#worker[stream].unpipe().setEncoding("utf8");

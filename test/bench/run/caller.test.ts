@@ -128,7 +128,12 @@ test.each([
   "a worker of target %s gets no flags, and its output is passed on",
   async (target, tunables) => {
     const flags = ["--conditions", "test", "--input-type=module", "-e", `import "${CALLER}"`];
-    const env = { NODE_OPTIONS: "--input-type=module", GLIBC_TUNABLES: undefined };
+    const env = {
+      NODE_OPTIONS: "--input-type=module",
+      GLIBC_TUNABLES: undefined,
+      // `node --watch` sets this variable.
+      WATCH_REPORT_DEPENDENCIES: "1",
+    };
     const { ended } = startCaller(planRun(target, { engine: writeEngine() }), flags, env);
     const { code, stderr, lines } = await ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });

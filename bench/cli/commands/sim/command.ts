@@ -151,10 +151,15 @@ async function runSimulation(
   const progress = new SimProgress(context, task);
   const rows: Row[] = [];
   try {
-    const result = await thread.run(task, interrupt.signal, (note) => {
-      if (note.kind === "row") rows.push(note.row);
-      else progress.tell(note);
-    });
+    const result = await thread.run(
+      task,
+      interrupt.signal,
+      (note) => {
+        if (note.kind === "row") rows.push(note.row);
+        else progress.tell(note);
+      },
+      (_stream, text) => context.stderr.write(text),
+    );
     thread.release();
     return { result, rows };
   } catch (error) {
