@@ -54,13 +54,14 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", 
     const kept = ["a", "b", "released"];
     for (const name of [...names, ...kept]) fs.mkdirSync(path.join(dir, name));
     await runAndKill(`
-      const add = (name) => removeAtEnd({ kind: "folder", path: process.cwd() + "/" + name, parents: [] });
+      const base = process.cwd() + "/";
+      const add = (name) => removeAtEnd({ kind: "folder", path: base + name, parents: [] });
       ${JSON.stringify(names)}.forEach(add);
       add("released")();`);
     expect(fs.readdirSync(dir).sort()).toEqual(kept);
   });
 
-  test("the parents that were created for data are removed, unless they have other files", async () => {
+  test("the parents that were created for data are removed if they are empty", async () => {
     await runAndKill(`
       new DataDir("empty/deep");
       new DataDir("empty/deep");

@@ -31,7 +31,7 @@ function fileOf(name: string, ...lines: string[]): string {
 }
 
 test.runIf(fs.existsSync("/proc/self/stat"))(
-  "kill -9 of an experiment and its reaper leaves no node, and the next one removes its data (needs /proc)",
+  "kill -9 of an experiment and its reaper leaves no node; the next removes its data (needs /proc)",
   async () => {
     const endless = fileOf(
       "endless.yaml",
