@@ -73,7 +73,8 @@ test("engines measures each benchmark on each engine", () => {
 
 test("choose recommends the engine that meets the requirement", () => {
   const dir = newDir();
-  const traffic = "--reads 80% --data 100kB --seconds 1";
+  // With writes, the shortest trial takes three times as long.
+  const traffic = "--reads 100% --data 100kB --seconds 1";
   const out = ringbench(
     dir,
     `choose --engines hashlog ${traffic} --need memory<4GB --out out --json`,
