@@ -1,4 +1,5 @@
-// Runs the command line in this process, and keeps what it prints.
+// Runs the command line in this process, and keeps what it prints. Output of `--json` must follow
+// the schema of the command.
 
 import { VERBS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
@@ -6,6 +7,7 @@ import { main } from "../../../bench/cli/program.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
+import { checkOutput } from "./check-output.ts";
 
 export interface Said {
   readonly out: string;
@@ -48,5 +50,6 @@ export async function heardCli(
     warn: (line) => write(`ringbench: ${line}\n`),
   };
   const exit = await main(argv, context, VERBS);
+  checkOutput(argv, said.out);
   return { exit, ...said };
 }
