@@ -60,7 +60,7 @@ export const clusterStatusSchema = z.object({
 export const ringChangeSchema = z.object({
   /** The share of the ring that moves, 0 to 1. */
   moved: z.number(),
-  /** The least share that any ring would have to move for this change. */
+  /** The lowest share that must move so that every node owns its share by capacity. */
   ideal: z.number(),
   warnings: textsSchema,
 });
