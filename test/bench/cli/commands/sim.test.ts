@@ -142,7 +142,7 @@ describe("sim", () => {
   test("the example of a planted bug shows it, in whatever seed", async () => {
     const pages = ["README.md", "docs/simulation.md", "bench/cli/commands/sim/command.ts"];
     const lines = pages.map((page) => {
-      const text = fs.readFileSync(new URL(`../../../${page}`, import.meta.url), "utf8");
+      const text = fs.readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
       return /sim (--seeds? .*--plant ack-before-durable)/.exec(text)![1]!;
     });
     expect(new Set(lines).size).toBe(1);
