@@ -7,6 +7,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
+import { checkOutput } from "./check-output.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const ENDLESS = ["--operations", "1e12", "--records", "1000", "--benchmarks", "readrandom"];
@@ -106,6 +107,7 @@ describe("Ctrl-C", () => {
       sent = true;
       kill();
     });
+    checkOutput(["doctor", "--json"], ended.out);
     expect(ended.exit).toBe(130);
     const { partial, fit, checks } = JSON.parse(ended.out);
     expect({ partial, fit }).toEqual({ partial: true, fit: false });

@@ -46,7 +46,7 @@ test("another figure can be asked for, if the charts have it", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const file = resultIn(dir, SWEEP);
   const asked = ["charts", file, "--out", path.join(dir, "paper"), "--figure"];
-  expect(await cli(...asked, "Peak memory")).toMatchObject({ exit: 0 });
+  expect(await cli(...asked, "Peak memory", "--json")).toMatchObject({ exit: 0 });
   const names = ["csv", "pdf", "svg"].map((ending) => `sweep-1-peak-memory.${ending}`);
   expect(fs.readdirSync(path.join(dir, "paper")).toSorted()).toEqual(names);
   const points = fs.readFileSync(path.join(dir, "paper", names[0]!), "utf8");
