@@ -5,6 +5,7 @@ import { type Clock, systemClock } from "../../engines/storage/machine.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { oneLine, visibleText } from "../../reports/text/plain-text.ts";
 import { systemTimer, type Timer } from "../measure/timer.ts";
+import type { ExecuteTrial } from "../run/execute-trial.ts";
 
 /** The part of a stream that progress output uses. */
 export interface ProgressStream {
@@ -17,6 +18,8 @@ export interface ProgressStream {
 export interface CliContext {
   readonly clock: Clock;
   readonly timer: Timer;
+  /** Replaces the executor in tests. */
+  readonly executeTrial?: ExecuteTrial | undefined;
   /** The command by which the user calls this program, for printed commands. */
   readonly program: string;
   /** The arguments of the program, for the report. */

@@ -11,9 +11,9 @@ import { isLimited, startDelegated, startWithin } from "./restart.ts";
  * started again with the right to set them, and has ended.
  */
 export async function allowLimits(
-  runs: readonly { readonly memoryBytes?: number | undefined }[],
+  runs?: readonly { readonly memoryBytes?: number | undefined }[],
 ): Promise<Exit | undefined> {
-  if (runs.every(({ memoryBytes }) => memoryBytes === undefined)) return undefined;
+  if (runs?.every(({ memoryBytes }) => memoryBytes === undefined)) return undefined;
   const exit = await startDelegated();
   if (exit === undefined && !canLimitMemory()) throw new UsageError(explainNoLimit());
   return exit as Exit | undefined;

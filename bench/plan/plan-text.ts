@@ -65,8 +65,8 @@ export function planSummary(
   ];
 }
 
-/** Lists every run in order, after the title of the experiment and the summary. */
-export function planText(plan: ExperimentPlan, title: string | undefined, totalMs: number): string {
+/** Lists the title, and every run in order. */
+export function planDetails(plan: ExperimentPlan, title?: string): string[] {
   const shown = plan.runs.slice(0, RUNS_SHOWN).map((run, i) => {
     const { factors, repeat } = run;
     const text = factorsText(factors);
@@ -74,13 +74,12 @@ export function planText(plan: ExperimentPlan, title: string | undefined, totalM
   });
   const more = plan.runs.length - shown.length;
   const rest = more > 0 ? [`      and ${formatCount(more)} more`] : [];
-  const summary = planSummary(plan, plan.runs, totalMs);
   const named = title === undefined ? [] : [`title: ${oneLine(title)}`];
   const commands = commandsIn(plan.runs).map(({ when, words }) => {
     return `  ${when}: ${formatCommand(words)}`;
   });
   const told = commands.length === 0 ? [] : ["", "commands, with --allow-commands:", ...commands];
-  return [...summary, ...named, "", ...shown, ...rest, ...told, ""].join("\n");
+  return [...named, "", ...shown, ...rest, ...told];
 }
 
 interface TimedCommand {

@@ -1,10 +1,33 @@
 // What a benchmark takes from its caller, which is the command line, the library or a test.
 
 import type { Clock } from "../../engines/storage/machine.ts";
+import type { Result } from "../../reports/model/result.ts";
 import type { Timer } from "../measure/timer.ts";
+import type { LiveState } from "../measure/watch.ts";
 import type { WarningSink } from "../system/usage.ts";
+import type { Emit } from "./events.ts";
+import type { ExecuteTrial } from "./execute-trial.ts";
 
+/** The part of the context that executing a trial needs. */
 export interface HostContext extends WarningSink {
   readonly clock: Clock;
   readonly timer: Timer;
+  /** Replaces the executor in tests. */
+  readonly executeTrial?: ExecuteTrial | undefined;
+}
+
+export interface BenchContext extends Omit<HostContext, "warn"> {
+  /** Ends the benchmark early, with a partial result. */
+  readonly signal: AbortSignal;
+  readonly emit: Emit;
+  /** Called about once a second with the metrics of the running store. */
+  readonly onState?: ((state: LiveState) => void) | undefined;
+  /** The arguments of a command that repeats the benchmark, which the result records. */
+  readonly argv: readonly string[];
+  /** The folder for the journal and the report; without it, neither is written. */
+  readonly out?: string | undefined;
+  /** The result that this benchmark repeats. */
+  readonly earlier?: Result | undefined;
+  /** Obtains the permission to create control groups, or rejects. */
+  readonly allowMemoryLimits: () => Promise<void>;
 }

@@ -1,6 +1,6 @@
 // How long a plan takes. The rates of each target were measured on two slow cores with 16 clients;
 // a short trial says how fast the planned engines are here. Background work of large stores is not
-// in it, so the estimate is corrected while the plan runs (forecast.ts).
+// in it, so the estimate is corrected while the plan runs (remaining-time.ts).
 
 import type { Row } from "../../reports/model/result.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
@@ -39,7 +39,7 @@ export interface EstimatedRun extends PlannedRun, Pick<ExperimentRun, "search"> 
 }
 
 /** Operations per second of a run's engine, if it was tried. */
-type RateOf = (run: EstimatedRun) => number | undefined;
+export type RateOf = (run: EstimatedRun) => number | undefined;
 
 /** @param virtualAtOnce number of concurrent runs in virtual time. */
 export function estimateMs(
@@ -48,14 +48,19 @@ export function estimateMs(
   rateOf: RateOf,
 ): number {
   return runs.reduce((sum, run) => {
+    const { loadMs, measureMs } = estimatePhases(run, rateOf(run));
     const atOnce = isVirtual(run) ? virtualAtOnce : 1;
-    return sum + (runMs(run, rateOf(run)) * (run.search?.tries ?? 1)) / atOnce;
+    return sum + ((loadMs + measureMs) * (run.search?.tries ?? 1)) / atOnce;
   }, 0);
 }
 
-function runMs(run: EstimatedRun, rate: number | undefined): number {
+/** @param rate the operations per second of the engine, if it was tried */
+export function estimatePhases(
+  run: EstimatedRun,
+  rate: number | undefined,
+): { readonly loadMs: number; readonly measureMs: number } {
   const { target, workload, offer, cluster, clients, finds, isLoaded = false } = run;
-  if (target === "computed") return computingMs(run.computed!);
+  if (target === "computed") return { loadMs: 0, measureMs: computingMs(run.computed!) };
   const { opsPerSec, startMs } = PACES[target];
   const { records, operations, warmupOperations, seconds = Number.POSITIVE_INFINITY } = workload;
   const replicas = Object.values(cluster?.replicas ?? {}).reduce((sum, n) => sum + n, 0);
@@ -68,7 +73,7 @@ function runMs(run: EstimatedRun, rate: number | undefined): number {
       ? Math.min(asked, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) / pace
       : Math.min(seconds, asked / Math.min(pace, offered));
   const loaded = isLoaded || finds === "empty" ? 0 : records / pace;
-  return (isLoaded ? 0 : startMs) + 1000 * (loaded + measured);
+  return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs: 1000 * measured };
 }
 
 const COMPUTING_MS = 300;

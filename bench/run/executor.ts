@@ -1,109 +1,57 @@
-// Executes single runs for the measuring verbs: engines in processes of their own, clusters in real
-// time on this thread, and what needs no real clock on threads without access to one.
+// Creates the executors of a benchmark, whose trials share the machine in time slices.
 
-import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
-import { isVirtual } from "../spec/targets.ts";
-import type { RunTargetParts } from "../targets/run-target.ts";
+import type { MemoryGroup } from "../system/memory-group.ts";
 import type { HostContext } from "./context.ts";
-import {
-  type ExecuteRun,
-  type ExecuteStart,
-  executeStart,
-  onlyRow,
-  type RunObserver,
-} from "./execute-run.ts";
+import { type ExecuteRun, type ExecuteStart, onlyRow } from "./execute-run.ts";
+import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import type { KeptStores } from "./kept-stores.ts";
-import type { VirtualRun } from "./worker/run-thread.ts";
 import { Turns } from "./worker/time-slices.ts";
-import { passOn, type RunNote } from "./worker/trial-messages.ts";
-import { executeApart } from "./worker/trial-process.ts";
-import { WorkThread } from "./worker/work-thread.ts";
 
-/** Agents that send the load, and who they and this process are for a running cluster. */
-export interface LoadSource extends Pick<RunTargetParts, "agents" | "credentials" | "tls"> {
-  /** Whether faults may be commands of the user, which run in this process; never in agents. */
-  readonly allowsCommands?: boolean;
-  /** Those of engines that stay; the default is none. */
+export interface ExecutorOptions {
+  /** The parent of the temporary folders for data. */
+  readonly dataParent: string;
+  /** Determines the order of time slices. Default: 0. */
+  readonly seed?: number;
+  readonly source?: LoadSource | undefined;
+  /** The stores of engines that outlast the benchmark. Default: none. */
   readonly stores?: KeptStores | undefined;
+  /** Returns the memory limit that a store has in all its trials. Default: one for each trial. */
+  readonly findGroup?: (trial: PlannedStart) => MemoryGroup | undefined;
+  /** After this time the process of an engine is killed, and its trial fails. Default: no limit. */
+  readonly limitMs?: number;
 }
 
-/**
- * Returns a function that rejects with the errors of `executeStart`, and with ToldFailure for a run
- * in virtual time.
- *
- * @param dataParent parent of temporary folders for runs in real time.
- */
-export function startExecutor(
-  context: HostContext,
-  dataParent: string,
-  seed = 0,
-  { stores, ...from }: LoadSource = {},
-): ExecuteStart {
+/** Trials that are executed concurrently by one executor never run at the same moment. */
+export function createExecutor(context: HostContext, options: ExecutorOptions): ExecuteStart {
+  const { clock, timer, executeTrial: execute = executeTrial } = context;
+  const { seed = 0, stores, findGroup, ...shared } = options;
   const turns = new Turns(new Random(seed).split("turns"));
-  return async function* (start, observer) {
-    const [first] = start.runs as [PlannedRun];
-    const apart = (each: PlannedStart) => executeApart(each, observer, { turns, dataParent });
+  return (trial, observer) => {
+    const executeOne = (each: PlannedStart) => {
+      return execute(each, observer, { ...shared, clock, timer, turns, group: findGroup?.(trial) });
+    };
+    if (stores === undefined || trial.runs[0]!.target !== "engine") return executeOne(trial);
     const tell = (line: string) => observer.progress.leftOut(line);
-    if (first.target === "engine") yield* stores?.on(start, { seed, tell }, apart) ?? apart(start);
-    else if (!isVirtual(first)) {
-      yield* executeStart(start, observer, { ...context, dataParent, ...from });
-    } else for (const run of start.runs) yield await executeInThread(run, observer);
+    return stores.on(trial, { seed, tell }, executeOne);
   };
 }
 
-const REHEARSED_MAX = 20_000;
-
-/** For starts of one run. */
-export function runExecutor(...given: Parameters<typeof startExecutor>): ExecuteRun {
-  const execute = startExecutor(...given);
+/** Works as `createExecutor`, for trials of a single run. */
+export function createRunExecutor(context: HostContext, options: ExecutorOptions): ExecuteRun {
+  const execute = createExecutor(context, options);
   return (run, observer) => {
-    const rehearsal = run.cold ? [rehearsalOf(run)] : [];
+    const rehearsal = run.cold ? [planRehearsal(run)] : [];
     return onlyRow(execute({ runs: [run], rehearsal }, observer));
   };
 }
 
-/** A cold store is not warmed up, but V8 has to compile the code all the same. */
-function rehearsalOf({ cold: _, ...run }: PlannedRun): PlannedRun {
-  const count = Math.min(run.workload.records, REHEARSED_MAX);
+const REHEARSED_OPERATIONS_MAX = 20_000;
+
+/** A cold store is not warmed up, but V8 still has to compile the code. */
+function planRehearsal({ cold: _, ...run }: PlannedRun): PlannedRun {
+  const count = Math.min(run.workload.records, REHEARSED_OPERATIONS_MAX);
   const workload = { ...run.workload, records: count, operations: count, seconds: 0.2 };
   return { ...run, clients: Math.min(run.clients, count), workload };
-}
-
-async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<Row> {
-  const thread = WorkThread.take<VirtualRun, RunNote, Row>(
-    new URL("./worker/run-thread.ts", import.meta.url),
-  );
-  const task = { run, keepsHistory: observer.onHistory !== undefined };
-  try {
-    const row = await thread.run(
-      task,
-      observer.signal,
-      (note) => passOn(note, observer),
-      observer.onOutput,
-    );
-    thread.release();
-    return row;
-  } catch (error) {
-    // The thread may have ended, or still contain state of the failed run.
-    await thread.close();
-    throw error;
-  }
-}
-
-/** An engine that hangs must not keep the others waiting. */
-const TRIAL_MS_MAX = 5000;
-
-/** For short trials of engines before a plan begins. */
-export function trialsOf(
-  context: HostContext,
-  dataParent: string,
-): { readonly execute: ExecuteRun; readonly onBegin: () => void } {
-  const turns = new Turns(new Random(0));
-  const options = { turns, dataParent, limitMs: TRIAL_MS_MAX };
-  return {
-    execute: (run, observer) => onlyRow(executeApart({ runs: [run] }, observer, options)),
-    onBegin: () => context.warn("trying each engine briefly, to estimate the time"),
-  };
 }

@@ -1,4 +1,4 @@
-// Converts an error to one line on standard error and an exit code.
+// Converts an error to a stable code, an exit code and a message of one line.
 
 import { HistoryError } from "../../cluster/checking/history.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
@@ -45,7 +45,7 @@ const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
 type OtherError = InvalidRowError | LatencyFileError | StrayCallError;
 
 /**
- * Errors of modules that take long to load and that most verbs do not need. They are known by their
+ * Errors of modules that take long to load and that most commands do not need. They are known by their
  * codes, since this file is part of every start.
  */
 const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError["code"], Exit>> = {
@@ -78,52 +78,50 @@ const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError
   STORE_REFUSED: Exit.failed,
 };
 
-export interface VerbFailure {
+export interface Failure {
   readonly exit: Exit;
+  /** The stable code of the error: `USAGE` for wrong input, and `FAILED` if it has none. */
+  readonly code: string;
   /** One line without the program's name. */
   readonly line: string;
 }
 
 /** A failure reported by another thread. */
 export class ToldFailure extends Error {
-  readonly failure: VerbFailure;
+  readonly failure: Failure;
 
-  constructor(failure: VerbFailure) {
+  constructor(failure: Failure) {
     super(failure.line);
     this.name = "ToldFailure";
     this.failure = failure;
   }
 }
 
-export function failureOf(error: unknown): VerbFailure {
+export function failureOf(error: unknown): Failure {
   if (error instanceof ToldFailure) return error.failure;
-  if (error instanceof UsageError) return { exit: Exit.usage, line: error.message };
-  if (error instanceof WorkloadError) {
-    const exit = WORKLOAD_FAILURES.has(error.code) ? Exit.failed : Exit.usage;
-    return { exit, line: oneLine(error.message) };
+  if (error instanceof UsageError) return { exit: Exit.usage, code: "USAGE", line: error.message };
+  const exit = findExitCode(error);
+  if (exit === undefined) {
+    const message = error instanceof Error ? error.message : String(error);
+    return { exit: Exit.failed, code: "FAILED", line: oneLine(`failed: ${message}`) };
   }
-  if (error instanceof GateError) {
-    return { exit: GATE_EXITS[error.code], line: codedLine(error) };
-  }
-  if (error instanceof EngineError) {
-    const exit = ENGINE_USAGE.has(error.code) ? Exit.usage : Exit.failed;
-    return { exit, line: engineLine(error) };
-  }
-  if (error instanceof HistogramError) return { exit: Exit.failed, line: codedLine(error) };
-  if (error instanceof ClusterError) {
-    const exit = CLUSTER_USAGE.has(error.code) ? Exit.usage : Exit.failed;
-    return { exit, line: codedLine(error) };
-  }
-  if (error instanceof HistoryError || error instanceof RingError) {
-    return { exit: Exit.usage, line: codedLine(error) };
-  }
-  if (error instanceof VersioningError) {
-    const exit = error.code === "VERSION_CONTEXT" ? Exit.usage : Exit.failed;
-    return { exit, line: codedLine(error) };
-  }
-  if (isOther(error)) return { exit: OTHER_EXITS[error.code], line: codedLine(error) };
-  const message = error instanceof Error ? error.message : String(error);
-  return { exit: Exit.failed, line: oneLine(`failed: ${message}`) };
+  const coded = error as CodedError;
+  const { code } = coded;
+  if (error instanceof WorkloadError) return { exit, code, line: oneLine(error.message) };
+  return { exit, code, line: error instanceof EngineError ? engineLine(error) : codedLine(coded) };
+}
+
+/** Undefined for an error that has no stable code. */
+function findExitCode(error: unknown): Exit | undefined {
+  const usageIf = (isUsage: boolean) => (isUsage ? Exit.usage : Exit.failed);
+  if (error instanceof WorkloadError) return usageIf(!WORKLOAD_FAILURES.has(error.code));
+  if (error instanceof GateError) return GATE_EXITS[error.code];
+  if (error instanceof EngineError) return usageIf(ENGINE_USAGE.has(error.code));
+  if (error instanceof HistogramError) return Exit.failed;
+  if (error instanceof ClusterError) return usageIf(CLUSTER_USAGE.has(error.code));
+  if (error instanceof HistoryError || error instanceof RingError) return Exit.usage;
+  if (error instanceof VersioningError) return usageIf(error.code === "VERSION_CONTEXT");
+  return isOther(error) ? OTHER_EXITS[error.code] : undefined;
 }
 
 type CodedError = Error & { readonly code: string };

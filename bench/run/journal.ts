@@ -1,4 +1,4 @@
-// Stores the rows of an experiment in a file, so that an interrupted experiment can be resumed.
+// Stores the rows of a benchmark in a file, so that an interrupted benchmark can be resumed.
 //
 //   {"experiment":1,...,"runs":[...]}     the planned runs in order
 //   {"index":4,"row":{...}}               a completed run with its row; one line each
@@ -10,16 +10,26 @@
 // Runs that both plans have are not repeated. Others stay in the file, in case the change is taken
 // back.
 //
+// Commands such as `engines` have a temporary journal, which ends with their complete result. Its
+// first line has the `spec` instead of runs, and only the same spec can continue it:
+//
+//   {"key":"...","rows":[...]}            a completed trial with its rows; one line each
+//
 //  I1. A line is synced to the device before the next run begins.
 //  I2. An incomplete last line was interrupted: it is ignored and overwritten.
 //  I3. Only one process at a time has the journal open.
 
 import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
-import type { File, FileSystem, FolderLock } from "../../engines/storage/filesystem.ts";
+import {
+  type File,
+  type FileSystem,
+  type FolderLock,
+  LOCK_NAME,
+} from "../../engines/storage/filesystem.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Row } from "../../reports/model/result.ts";
-import type { ExperimentPlan, ExperimentRun } from "../plan/plan.ts";
+import type { ExperimentRun } from "../plan/plan.ts";
 import { type CodeFile, codeHashes } from "../plan/user-code.ts";
 import { ringbenchVersion } from "../system/package-info.ts";
 import { jsonWithoutPasswords } from "../system/without-passwords.ts";
@@ -27,8 +37,16 @@ import { jsonWithoutPasswords } from "../system/without-passwords.ts";
 const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
 
-/** One invocation of `run`. */
-export interface Session {
+/** The index of a run in the plan of an experiment, or the name of a trial under a spec. */
+export type TrialKey = number | string;
+
+/** Identifies the benchmark that a journal belongs to. */
+export type JournalPlan =
+  | { readonly runs: readonly ExperimentRun[]; readonly spec?: undefined }
+  | { readonly runs?: undefined; readonly spec: object };
+
+/** One invocation of a command. */
+export interface JournalSession {
   /** ISO 8601, UTC. */
   readonly startedAt: string;
   readonly environment: Environment;
@@ -37,7 +55,7 @@ export interface Session {
 }
 
 interface Origin {
-  readonly session: Session;
+  readonly session: JournalSession;
   /** When the run ended: ISO 8601, UTC. */
   readonly at: string;
 }
@@ -45,13 +63,13 @@ interface Origin {
 export class Journal {
   readonly #file: File;
   readonly #lock: FolderLock;
-  readonly #rows = new Map<number, Row>();
+  readonly #rows = new Map<TrialKey, readonly Row[]>();
   readonly #origins = new Map<Row, Origin | undefined>();
   #sizeBytes = 0;
   /** A changed plan is written with its first row, so that a refused resume changes nothing. */
   #unwrittenPlan: string | undefined;
-  #writtenSession: Session | undefined;
-  #current: { readonly session: Session; readonly nowMs: () => number } | undefined;
+  #writtenSession: JournalSession | undefined;
+  #current: { readonly session: JournalSession; readonly nowMs: () => number } | undefined;
 
   private constructor(file: File, lock: FolderLock) {
     this.#file = file;
@@ -65,13 +83,13 @@ export class Journal {
 
   /**
    * Opens or creates the journal of an existing folder. Undefined when the journal belongs to
-   * another version of this program, or to an experiment without any common run. Throws ENGINE_IO
-   * and ENGINE_LOCKED.
+   * another version of this program, to another spec, or to an experiment without any common run.
+   * Throws ENGINE_IO and ENGINE_LOCKED.
    */
   static open(
     fileSystem: FileSystem,
     dir: string,
-    { runs }: ExperimentPlan,
+    { runs = [], spec }: JournalPlan,
     code: readonly CodeFile[] = [],
   ): Journal | undefined {
     const name = path.join(dir, JOURNAL_NAME);
@@ -82,10 +100,13 @@ export class Journal {
       const text = isNew ? new Uint8Array() : fileSystem.readFileSync(name);
       const origin = { ringbench: ringbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
       const files = code.length > 0 && { code };
-      const plan = jsonWithoutPasswords({ experiment: 1, ...origin, ...files, runs });
+      const plan = jsonWithoutPasswords({ experiment: 1, ...origin, ...files, runs, spec });
       const lines = linesOf(text);
+      // A command that was killed before its first row must not block the folder.
+      if (lines.length === 1 && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
       if (lines[0] !== undefined && !isFrom(lines[0], origin)) return undefined;
-      if (lines.length > 0 && !hasCommonRun(lines, runs)) return undefined;
+      const isSame = spec === undefined ? hasCommonRun(lines, runs) : lines[0]?.text === plan;
+      if (lines.length > 0 && !isSame) return undefined;
       journal = new Journal(fileSystem.openSync(name, "write"), lock);
       const latest = journal.#read(lines, { runs, code });
       if (latest === undefined) journal.#write(plan);
@@ -100,12 +121,18 @@ export class Journal {
     }
   }
 
-  /** The row of a completed run, by the run's index. */
-  rowOf(index: number): Row | undefined {
-    return this.#rows.get(index);
+  /** The rows of a trial that need not run again. */
+  find(key: TrialKey): readonly Row[] | undefined {
+    const rows = this.#rows.get(key);
+    return rows?.every(isComplete) ? rows : undefined;
   }
 
-  /** When and where a row of `rowOf` was measured; undefined for one of an earlier release. */
+  /** The rows of all trials that need not run again. */
+  listRows(): Row[] {
+    return [...this.#rows.keys()].flatMap((key) => this.find(key) ?? []);
+  }
+
+  /** When and where a row of the journal was measured; undefined for one of an earlier release. */
   originOf(row: Row): Origin | undefined {
     return this.#origins.get(row);
   }
@@ -116,31 +143,38 @@ export class Journal {
   }
 
   /**
-   * Attributes the rows that are added from now on to this session. Failed runs of other sessions
-   * are dropped: they are tried again, and their environment may be another one.
+   * Attributes the rows that are added from now on to this session.
    *
    * @param nowMs returns milliseconds since the epoch
    */
-  beginSession(session: Session, nowMs: () => number): void {
+  beginSession(session: JournalSession, nowMs: () => number): void {
     this.#current = { session, nowMs };
-    for (const [index, row] of this.#rows) if (!isComplete(row)) this.#rows.delete(index);
   }
 
-  /** Throws ENGINE_IO or ENGINE_NO_SPACE when the row cannot be written. */
-  add(index: number, row: Row): void {
+  /** Throws ENGINE_IO or ENGINE_NO_SPACE when the rows cannot be written. */
+  add(key: TrialKey, rows: readonly Row[]): void {
     const { session, nowMs } = this.#current ?? {};
     const at = nowMs && new Date(nowMs()).toISOString();
     try {
       if (this.#unwrittenPlan !== undefined) this.#write(this.#unwrittenPlan);
       this.#unwrittenPlan = undefined;
       const isFirst = session !== this.#writtenSession;
-      this.#write(jsonWithoutPasswords({ index, at, ...(isFirst && { session }), row }));
+      const origin = { at, ...(isFirst && { session }) };
+      const isIndex = typeof key === "number";
+      const line = isIndex ? { index: key, ...origin, row: rows[0] } : { key, ...origin, rows };
+      this.#write(jsonWithoutPasswords(line));
       this.#writtenSession = session;
     } catch (error) {
       throw ioError(error, `cannot keep a run in ${this.#file.path}`, this.#file.path);
     }
-    this.#rows.set(index, row);
-    if (session && at) this.#origins.set(row, { session, at });
+    this.#rows.set(key, rows);
+    if (session && at) for (const row of rows) this.#origins.set(row, { session, at });
+  }
+
+  /** Deletes the files of the journal. It must still be closed. */
+  remove(fileSystem: FileSystem): void {
+    const dir = path.dirname(this.#file.path);
+    for (const name of [JOURNAL_NAME, LOCK_NAME]) fileSystem.removeSync(path.join(dir, name));
   }
 
   close(): void {
@@ -151,17 +185,20 @@ export class Journal {
   /** Takes the rows of these runs. Returns the text of the latest plan; undefined without any. */
   #read(lines: readonly Line[], { runs, code }: Planned): string | undefined {
     const rows = new Map<string, RowLine>();
-    let session: Session | undefined;
+    let session: JournalSession | undefined;
     let plan: string | undefined;
     let keys: ReadonlyMap<number, string> = new Map();
     for (const { text, endBytes } of lines) {
-      const line = JSON.parse(text) as PlanLine | RowLine;
+      const line = JSON.parse(text) as PlanLine | RowLine | TrialLine;
       if ("runs" in line) {
         plan = text;
         keys = keysOf(line.runs, line.code);
       } else {
         session = line.session ?? session;
-        rows.set(keys.get(line.index)!, { ...line, session });
+        if ("key" in line) {
+          this.#rows.set(line.key, line.rows);
+          for (const row of line.rows) this.#origins.set(row, { session: session!, at: line.at });
+        } else rows.set(keys.get(line.index)!, { ...line, session });
       }
       this.#sizeBytes = endBytes;
     }
@@ -170,10 +207,10 @@ export class Journal {
     for (const { index, factors } of runs) {
       const line = rows.get(current.get(index)!);
       if (line === undefined) continue;
-      const { factors: _, ...figures } = line.row;
+      const { factors: _, ...measured } = line.row;
       const isVaried = Object.keys(factors).length > 0;
-      const row = isVaried ? { ...figures, factors } : figures;
-      this.#rows.set(index, row);
+      const row = isVaried ? { ...measured, factors } : measured;
+      this.#rows.set(index, [row]);
       this.#origins.set(
         row,
         line.session && line.at ? { session: line.session, at: line.at } : undefined,
@@ -192,15 +229,22 @@ export class Journal {
 }
 
 /** Whether a run need not be tried again. */
-export function isComplete({ failure, partial }: Row): boolean {
+function isComplete({ failure, partial }: Row): boolean {
   return failure === undefined && !partial;
 }
 
 interface RowLine {
   readonly index: number;
   readonly at?: string;
-  readonly session?: Session | undefined;
+  readonly session?: JournalSession | undefined;
   readonly row: Row;
+}
+
+interface TrialLine {
+  readonly key: string;
+  readonly at: string;
+  readonly session?: JournalSession;
+  readonly rows: readonly Row[];
 }
 
 interface Planned {

@@ -5,6 +5,8 @@
 export interface Position {
   readonly line: number;
   readonly column: number;
+  /** The path of the value, as `load.clients[1]`; absent for a mistake in the syntax. */
+  readonly path?: string;
 }
 
 export interface Mistake {
@@ -26,6 +28,15 @@ export class ExperimentError extends Error {
     super(lines.join("; "));
     this.name = "ExperimentError";
     this.mistakes = mistakes;
+  }
+
+  /** Names the file with lines and columns, or without one the paths of the fields. */
+  describe(file: string | undefined): string {
+    if (file !== undefined) return `${file}:${this.message}`;
+    const lines = this.mistakes.map(({ position: { path }, message }) => {
+      return path ? `${path}: ${message}` : message;
+    });
+    return lines.join("; ");
   }
 }
 

@@ -54,11 +54,11 @@ function experimentText(given: string): string {
 }
 
 /** Rejects with UsageError that names the file: `quorum.yaml:3:7: unknown setting ...`. */
-export async function inFile<T>(file: string, read: () => T | Promise<T>): Promise<T> {
+export async function inFile<T>(file: string | undefined, read: () => T | Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (error) {
-    if (error instanceof ExperimentError) throw new UsageError(`${file}:${error.message}`);
+    if (error instanceof ExperimentError) throw new UsageError(error.describe(file));
     throw error;
   }
 }
@@ -97,7 +97,7 @@ interface LoadedEngines {
  * Throws UsageError with the position in the file for an engine that does not exist.
  */
 export async function engineAbilities(
-  file: string,
+  file: string | undefined,
   { parts }: Experiment,
   dataParent: string,
 ): Promise<LoadedEngines> {
@@ -122,7 +122,7 @@ export async function engineAbilities(
         continue;
       }
       const wrong = new ExperimentError([{ position: positionOf(), message: error.message }]);
-      throw new UsageError(`${file}:${wrong.message}`);
+      throw new UsageError(wrong.describe(file));
     }
   }
   return { abilities, names, absent };

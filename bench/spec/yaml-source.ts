@@ -74,13 +74,20 @@ export class Source {
    */
   positionOf(path: Path, key?: string): Position {
     let node = this.#document.contents as Node | null;
+    const found: PropertyKey[] = [];
     for (const step of path) {
       const next = this.#inside(node, step)?.value;
-      if (next !== undefined) node = next;
-      else if (typeof step !== "number") break;
+      if (next !== undefined) {
+        node = next;
+        found.push(step);
+      } else if (typeof step !== "number") break;
     }
     const name = key === undefined ? undefined : this.#inside(node, key)?.name;
-    return this.#positionOf((name ?? node)?.range?.[0] ?? 0);
+    if (name !== undefined) found.push(key!);
+    const steps = found.map((step) =>
+      typeof step === "number" ? `[${step}]` : `.${String(step)}`,
+    );
+    return { ...this.#positionOf((name ?? node)?.range?.[0] ?? 0), path: steps.join("").slice(1) };
   }
 
   /** The node of a setting or list element. A setting without a value is located by its name. */

@@ -8,7 +8,7 @@ import { verbOf } from "../program.ts";
 import { asInHelp } from "./setting-flags.ts";
 
 /** Flags that say where the answer goes, and not what was asked. */
-const OUTPUTS = ["out", "json", "save", "summary", "junit"];
+const OUTPUTS = ["out", "json", "save", "summary", "junit", "dry-run"];
 /** And where the data go meanwhile. */
 export const ALL_OUTPUTS: readonly string[] = [...OUTPUTS, "dir", "keep"];
 

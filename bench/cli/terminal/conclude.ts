@@ -31,6 +31,7 @@ import { oneLine } from "../../../reports/text/plain-text.ts";
 import { leftOutWords, shortStoreNames } from "../../../reports/text/store-names.ts";
 import { reportWarnings } from "../../../reports/text/warnings.ts";
 import { failureOf } from "../../run/failure.ts";
+import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { claimsExit, claimsTable } from "./claims-text.ts";
@@ -79,6 +80,26 @@ export async function conclude(context: CliContext, conclusion: Conclusion): Pro
     return Exit.cannotTell;
   }
   return exitOf(context, result, failure, interrupted);
+}
+
+interface PrintOptions extends Pick<Conclusion, "isAllAbsent" | "json" | "histogram" | "advice"> {}
+
+/** Prints a result as tables or as JSON, and returns the exit code of its claims. */
+export function printResult(
+  context: CliContext,
+  { result, failures, isInterrupted }: Outcome<unknown>,
+  { json, advice = [], histogram, isAllAbsent }: PrintOptions,
+): Exit {
+  if (json) context.out(`${JSON.stringify(result)}\n`);
+  else if (result.rows.length > 0) {
+    context.out(`${resultTable(result)}\n`);
+    for (const line of advice) context.out(`${line}\n`);
+    if (histogram === true) context.out(histogramText(result));
+  }
+  const hasReason = failures.length > 0 || isInterrupted || isAllAbsent;
+  if (result.rows.length > 0 || hasReason) return claimsExit(result);
+  context.warn("nothing was run: there is no row, and so no answer");
+  return Exit.cannotTell;
 }
 
 /** Returns the exit code, and prints the reason in one line if it is not 0. */

@@ -40,6 +40,16 @@ export class Interrupt {
     return this.#controller.signal;
   }
 
+  /** Leaves the signals to others while `work` runs. */
+  async suspend<T>(work: () => Promise<T>): Promise<T> {
+    this.close();
+    try {
+      return await work();
+    } finally {
+      for (const signal of SIGNALS) this.#source.on(signal, this.#onSignal);
+    }
+  }
+
   /** Restores the default handling of signals. */
   close(): void {
     for (const signal of SIGNALS) this.#source.off(signal, this.#onSignal);

@@ -15,14 +15,14 @@ import {
   workerExecArgv,
 } from "../../../engines/threads/worker-entry.ts";
 import { Exit, type OnOutput } from "../../system/usage.ts";
-import { failureOf, ToldFailure, type VerbFailure } from "../failure.ts";
+import { type Failure, failureOf, ToldFailure } from "../failure.ts";
 
 type Order<Task> = { readonly kind: "task"; readonly task: Task } | { readonly kind: "interrupt" };
 
 type Answer<Note, Result> =
   | { readonly kind: "note"; readonly note: Note }
   | { readonly kind: "done"; readonly result: Result }
-  | { readonly kind: "failed"; readonly failure: VerbFailure };
+  | { readonly kind: "failed"; readonly failure: Failure };
 
 const STREAMS = ["stdout", "stderr"] as const;
 
@@ -37,7 +37,7 @@ export class WorkThread<Task, Note, Result> {
   readonly #file: string;
   #onAnswer: (answer: Answer<Note, Result>) => void = () => {};
   #onOutput: OnOutput | undefined;
-  #end: VerbFailure | undefined;
+  #end: Failure | undefined;
 
   /**
    * Returns an idle thread of the file, or starts one.
@@ -119,7 +119,7 @@ export class WorkThread<Task, Note, Result> {
 
   #fail(message: string): void {
     idle.delete(this as WorkThread<unknown, unknown, unknown>);
-    this.#end ??= { exit: Exit.failed, line: `failed: ${message}` };
+    this.#end ??= { exit: Exit.failed, code: "FAILED", line: `failed: ${message}` };
     this.#onAnswer({ kind: "failed", failure: this.#end });
   }
 }

@@ -3,14 +3,15 @@
 
 import { SILENT } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import { runExecutor } from "../../../bench/run/executor.ts";
+import { createRunExecutor } from "../../../bench/run/executor.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 
 const print = (event: object) => console.log(JSON.stringify(event));
 const abort = new AbortController();
 process.stdin.on("end", () => abort.abort()).resume();
 const context = { clock: systemClock, timer: systemTimer, warn: () => {} };
-const row = await runExecutor(context, "results/data")(JSON.parse(process.argv.at(-1)!), {
+const execute = createRunExecutor(context, { dataParent: "results/data" });
+const row = await execute(JSON.parse(process.argv.at(-1)!), {
   signal: abort.signal,
   progress: { ...SILENT, begin: (_, isTimed) => print({ isTimed }) },
   onOutput: (stream, text) => print({ stream, text }),

@@ -11,7 +11,7 @@ import type { Scalar } from "../../../../cluster/checking/operation.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../../../../cluster/checking/parse-history.ts";
 import type { CheckHistoryDocument, FileResult } from "../../../../reports/model/check-history.ts";
 import { formatCount } from "../../../../reports/text/format.ts";
-import { failureOf, type VerbFailure } from "../../../run/failure.ts";
+import { type Failure, failureOf } from "../../../run/failure.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
@@ -101,7 +101,7 @@ interface Judgements {
   readonly refused: { readonly file: string; readonly message: string }[];
   /** Whether files are missing because of an interrupt or a failure. */
   readonly isPartial: boolean;
-  readonly failure: VerbFailure | undefined;
+  readonly failure: Failure | undefined;
 }
 
 /** Judges files until all are done or Ctrl-C is pressed; `onResult` receives each verdict. */
@@ -113,7 +113,7 @@ async function judgeFiles(
 ): Promise<Judgements> {
   const results: FileResult[] = [];
   const refused: { file: string; message: string }[] = [];
-  let failure: VerbFailure | undefined;
+  let failure: Failure | undefined;
   const thread = WorkThread.take<JudgeTask, never, FileResult>(
     new URL("./thread.ts", import.meta.url),
     "a history did not fit in memory; shorten it, or lower --max-states",
@@ -128,10 +128,10 @@ async function judgeFiles(
       onResult(result);
     } catch (error) {
       if (interrupt.signal.aborted) break;
-      const { exit, line } = failureOf(error);
+      const { exit, code, line } = failureOf(error);
       if (exit === Exit.usage) refused.push({ file, message: line });
       else {
-        failure = { exit, line };
+        failure = { exit, code, line };
         break;
       }
     }

@@ -13,6 +13,7 @@ import type { ComparedEngine, SideBySideOptions } from "../../../methods/choose/
 import { type Traffic, trafficOf } from "../../../plan/traffic.ts";
 import { dataFolder, KEEP } from "../../../run/kept-folder.ts";
 import { CACHE_SHARE } from "../../../run/memory-limits.ts";
+import { type StoreAddressFlags, storeIn } from "../../../run/store-address.ts";
 import { combineFlags } from "../../../spec/combine-lists.ts";
 import { checkEngineFile, parseSettings, parseVariant } from "../../../spec/engine-list.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../../spec/numbers.ts";
@@ -21,7 +22,6 @@ import { oneOf, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { WITH_CODE } from "../../flags/repeatable.ts";
 import { collect, SettingFlags } from "../../flags/setting-flags.ts";
-import { type StoreAddressFlags, storeIn } from "../../flags/store-address.ts";
 import { type Sized, scaledTo } from "./limits.ts";
 import { askedOfStarts, SIDE_BY_SIDE } from "./side-by-side-run.ts";
 

@@ -4,16 +4,16 @@
 import type { Durability } from "../../../../engines/engine.ts";
 import type { ComparedEngine } from "../../../methods/choose/trials.ts";
 import type { StartedServers } from "../../../run/started-servers.ts";
-import { clearSpace, newSpace } from "../../../stores/served/served-store.ts";
-import { withoutPasswords } from "../../../system/without-passwords.ts";
-import type { CliContext } from "../../context.ts";
 import {
   clearAdvice,
   connectOnce,
   otherLevel,
   type StoreAddressFlags,
   writesAt,
-} from "../../flags/store-address.ts";
+} from "../../../run/store-address.ts";
+import { clearSpace, newSpace } from "../../../stores/served/served-store.ts";
+import { withoutPasswords } from "../../../system/without-passwords.ts";
+import type { CliContext } from "../../context.ts";
 import type { Installed } from "./side-by-side-run.ts";
 
 interface AskedServers {

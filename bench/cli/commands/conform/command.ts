@@ -21,7 +21,7 @@ import { oneLine } from "../../../../reports/text/plain-text.ts";
 import { unknownName } from "../../../../workloads/nearest.ts";
 import { compareEngines } from "../../../methods/engines/compare-engines.ts";
 import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
-import { startExecutor } from "../../../run/executor.ts";
+import { createExecutor } from "../../../run/executor.ts";
 import { suiteRuns } from "../../../run/suite.ts";
 import { checkEngineFile } from "../../../spec/engine-list.ts";
 import { parseCount, parseTimeIn } from "../../../spec/numbers.ts";
@@ -272,7 +272,7 @@ async function runBenchmark(
     asked: suiteRuns(part).map((run) => ({ ...run, benchmarks, seed })),
     repeat: 1,
     dataParent,
-    execute: startExecutor(context, dataParent, seed),
+    execute: createExecutor(context, { dataParent, seed }),
     timer: context.timer,
     signal: interrupt.signal,
     progress: new ProgressView({

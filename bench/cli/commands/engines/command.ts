@@ -8,13 +8,15 @@ import type { RunProgress } from "../../../measure/progress.ts";
 import { makeResult } from "../../../measure/result.ts";
 import { type CompareOptions, compareEngines } from "../../../methods/engines/compare-engines.ts";
 import { comparisonConfig } from "../../../methods/engines/config.ts";
+import { suiteStores } from "../../../methods/engines/served-stores.ts";
 import { checkCanBeCold } from "../../../run/cold.ts";
 import { forecastRuns } from "../../../run/estimate.ts";
-import { runExecutor, startExecutor, trialsOf } from "../../../run/executor.ts";
+import { createExecutor, createRunExecutor } from "../../../run/executor.ts";
 import { dataFolder, withKeptStores } from "../../../run/kept-folder.ts";
 import type { KeptStores } from "../../../run/kept-stores.ts";
 import { checkLimits } from "../../../run/memory-limits.ts";
 import { StartedServers } from "../../../run/started-servers.ts";
+import { storeIn } from "../../../run/store-address.ts";
 import { type ComparedStore, type StoreBeside, suiteRuns } from "../../../run/suite.ts";
 import { checkCores, type SkippedEngine, warnOfCores } from "../../../spec/engine-list.ts";
 import { parseTimeIn } from "../../../spec/numbers.ts";
@@ -25,7 +27,6 @@ import type { CliContext } from "../../context.ts";
 import { parseClusters } from "../../flags/cluster-flags.ts";
 import { repeatable } from "../../flags/repeatable.ts";
 import { saveCommand } from "../../flags/save-command.ts";
-import { storeIn, suiteStores } from "../../flags/store-address.ts";
 import { allowLimits } from "../../memory-limits.ts";
 import { conclude } from "../../terminal/conclude.ts";
 import { withBuckets } from "../../terminal/histogram-text.ts";
@@ -106,12 +107,12 @@ async function planComparison(
   checkReportFolder(flags.out);
   const dataParent = dataParentOf(context, flags);
   if (flags.cold) checkCanBeCold(dataParent);
-  const execute = startExecutor(context, dataParent, common.seed, { stores });
+  const execute = createExecutor(context, { dataParent, seed: common.seed, stores });
   const native = nativeStores(flags, part.engine);
   const served = await suiteStores(context, storeIn(part), { suite, execute });
   const others = [...native.stores, ...served];
   const asked = suiteRuns(part, clusters, others).map((run) => ({ ...run, ...common }));
-  await checkLimits(asked, runExecutor(context, dataParent));
+  await checkLimits(asked, createRunExecutor(context, { dataParent }));
   warnOfCores(context, generators);
   const { repeat } = part;
   return { suite, part, asked, others, repeat, dataParent, execute, leftOut: native.skipped };
@@ -139,7 +140,10 @@ async function measure(
       ...{ ...comparison, timer, signal },
       forecast: async (runs) => {
         const tell = (leftMs: number) => progress.line(`about ${formatDuration(leftMs)} left`);
-        const trial = { signal, ...trialsOf(context, dataParent) };
+        const trial = {
+          signal,
+          execute: createRunExecutor(context, { dataParent, limitMs: 5000 }),
+        };
         const { totalMs, ended } = await forecastRuns(runs, { ...trial, clock, tell });
         if (totalMs >= TOLD_MS_MIN) tell(totalMs);
         return ended;

@@ -15,7 +15,7 @@ import { InvalidRowError } from "../../../measure/result.ts";
 import type { Advice } from "../../../methods/quorum/advice.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { checkCanBeCold } from "../../../run/cold.ts";
-import { runExecutor } from "../../../run/executor.ts";
+import { createRunExecutor } from "../../../run/executor.ts";
 import { runPlan } from "../../../run/run-plan.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
 import type { CliContext } from "../../context.ts";
@@ -41,7 +41,7 @@ export async function measureQuorums(
   const rows: (Row | undefined)[] = runs.map(() => undefined);
   const status = new StatusLine(context);
   const progressOf = progressOn(status, runs);
-  const execute = runExecutor(context, dataParent);
+  const execute = createRunExecutor(context, { dataParent });
   const turns = runs.map((run) => ({
     isVirtual,
     run: async () => {

@@ -13,6 +13,7 @@ import type { StoreModule } from "../../../measure/store.ts";
 import { Watch } from "../../../measure/watch.ts";
 import { demandsOf, durabilityLimit, sizeLimit } from "../../../plan/engine-limits.ts";
 import { isStarted, StartedServers } from "../../../run/started-servers.ts";
+import { clearAdvice, openStore, storeIn } from "../../../run/store-address.ts";
 import { checkEngineFile, warnOfCores } from "../../../spec/engine-list.ts";
 import type { PartSettings } from "../../../spec/table.ts";
 import { loadMeasured } from "../../../stores/measured-engine.ts";
@@ -26,7 +27,6 @@ import { addClusterFlags, parseClusters, parseRemoteCluster } from "../../flags/
 import { WITH_CODE } from "../../flags/repeatable.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/setting-flags.ts";
-import { clearAdvice, openStore, storeIn } from "../../flags/store-address.ts";
 import { allowLimits, limitCommand } from "../../memory-limits.ts";
 import { checkClusterFolder } from "../cluster/folder.ts";
 import {

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { planText } from "../../../../../bench/plan/plan-text.ts";
+import { planDetails, planSummary } from "../../../../../bench/plan/plan-text.ts";
 import { resultSchema } from "../../../../../reports/model/result.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -63,7 +63,8 @@ test.each(PRESETS)("preset %s has a plan, and gives it without running anything"
   const words = ["run", name, "--dry-run", "--repeat", "2", "--out", dir];
   const { exit, out } = await cli(...words, "--json");
   expect(exit).toBe(0);
-  const text = planText(JSON.parse(out), name, 1000);
+  const plan = JSON.parse(out);
+  const text = [...planSummary(plan, plan.runs, 1000), ...planDetails(plan, name)].join("\n");
   expect(text).toMatch(SUMMARY);
   expect(text).not.toContain("left out");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);

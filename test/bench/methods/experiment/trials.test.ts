@@ -1,21 +1,21 @@
 import path from "node:path";
 import { expect, test } from "vitest";
-import type { ExperimentPlan } from "../../../bench/plan/plan.ts";
-import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
-import { Journal } from "../../../bench/run/journal.ts";
-import { runExperiment } from "../../../bench/run/run-plan.ts";
-import { turn } from "../../../engines/storage/machine.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
-import type { Row } from "../../../reports/model/result.ts";
-import { fuzz } from "../../support/fuzz.ts";
-import { planned } from "../plan/plans.ts";
+import { measureExperiment } from "../../../../bench/methods/experiment/trials.ts";
+import type { ExperimentPlan } from "../../../../bench/plan/plan.ts";
+import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
+import type { ExecuteRun } from "../../../../bench/run/execute-run.ts";
+import { Journal } from "../../../../bench/run/journal.ts";
+import { Scheduler } from "../../../../bench/run/scheduler.ts";
+import { turn } from "../../../../engines/storage/machine.ts";
+import { MemoryDisk } from "../../../../engines/storage/memory-disk.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { fuzz } from "../../../support/fuzz.ts";
+import { planned } from "../../plan/plans.ts";
 
 const DIR = "/out";
 const FILE = ["repeat: 2", "workload: [workloada, workloadc]", "load: {clients: [1, 8]}"];
 /** Runs that have the machine to themselves. */
 const ALONE = [...FILE, "target: process"];
-const progress = { begin() {}, update() {}, end() {}, leftOut() {} };
 
 /** As fast as its seed says. */
 function rowOf({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1e6): Row {
@@ -49,9 +49,16 @@ async function start({ plan, disk, execute, ...options }: Start) {
   const journal = Journal.open(fileSystem, DIR, plan)!;
   const { signal } = controller;
   try {
-    return await runExperiment(plan, {
-      ...{ execute, journal, virtualAtOnce: 2, signal, progress, roomBytes },
+    const scheduler = new Scheduler({
+      journal,
+      signal,
+      clock: { now: () => 0 },
+      emit: () => {},
+      probe: execute,
+      virtualAtOnce: 2,
+      findCapacityBytes: () => roomBytes,
     });
+    return await measureExperiment(plan, scheduler, execute);
   } finally {
     disk.kill();
   }

@@ -1,20 +1,18 @@
 // `--store`: the address of a store that people run, and how it is asked.
 
-import type { Capabilities, Durability } from "../../../engines/engine.ts";
-import { shellWord } from "../../../reports/text/format.ts";
-import { OperationKind } from "../../../workloads/workload.ts";
-import type { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { abilitiesOf, refuseLacking } from "../../measure/wishes.ts";
-import { executing } from "../../methods/engines/compare-engines.ts";
-import type { StoreBeside } from "../../run/suite.ts";
-import type { PartSettings } from "../../spec/table.ts";
-import { servedModule, VALUE_BYTES_MAX } from "../../stores/served/measured-store.ts";
-import { enterSpace, newSpace, type ServedKind } from "../../stores/served/served-store.ts";
-import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
-import { oneOf, UsageError } from "../../system/usage.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
-import type { KeptStore } from "../../targets/run-target.ts";
-import type { CliContext } from "../context.ts";
+import type { Capabilities, Durability } from "../../engines/engine.ts";
+import { shellWord } from "../../reports/text/format.ts";
+import { OperationKind } from "../../workloads/workload.ts";
+import type { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
+import { abilitiesOf, refuseLacking } from "../measure/wishes.ts";
+import type { PartSettings } from "../spec/table.ts";
+import { servedModule, VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
+import { enterSpace, type ServedKind } from "../stores/served/served-store.ts";
+import { parseStoreAddress } from "../stores/served/store-kinds.ts";
+import { oneOf, UsageError } from "../system/usage.ts";
+import { withoutPasswords } from "../system/without-passwords.ts";
+import type { KeptStore } from "../targets/run-target.ts";
+import type { HostContext } from "./context.ts";
 
 /** Where `ycsb` writes. */
 export const YCSB_SPACE = "ycsb";
@@ -42,7 +40,7 @@ export function storeIn({ store: [store] = [] }: PartSettings): StoreAddressFlag
  * @param isLeft whether its records must be there already
  */
 export async function openStore(
-  context: CliContext,
+  context: HostContext,
   flags: StoreAddressFlags & { readonly store: string },
   isLeft: boolean,
   workload: CoreWorkload,
@@ -76,25 +74,6 @@ export function writesAt(place: string, space: string): string {
   return `${place}: writes only under a name of its own, ringbench:${space}`;
 }
 
-/**
- * The store of `--store` beside the engines of a suite, if there is one. Rejects with UsageError,
- * and with StoreError when it cannot be reached, or not at these levels.
- */
-export async function suiteStores(
-  context: CliContext,
-  flags: StoreAddressFlags,
-  options: Parameters<typeof executing>[1],
-): Promise<StoreBeside[]> {
-  const { store: address } = flags;
-  if (address === undefined) return [];
-  const { store, module } = await connectOnce(address, flags, newSpace());
-  await store.close();
-  context.warn(writesAt(withoutPasswords(address), "run-..."));
-  const { name, supports, cluster } = module;
-  const lackOf: StoreBeside["lackOf"] = ({ durability }) => otherLevel(supports, durability);
-  return [{ name, cluster: cluster!, execute: executing(module, options), lackOf }];
-}
-
 /** Connects one client, to look at a store or to remove records. Rejects as `suiteStores`. */
 export async function connectOnce(address: string, flags: StoreAddressFlags, space: string) {
   const { kind, url } = await parseStoreAddress(address);
@@ -121,7 +100,7 @@ function levelsOf({ reads, writes }: StoreAddressFlags, kind: ServedKind) {
 
 /** Names the command that removes what `ycsb load` wrote. A password is left to the user to add. */
 export function clearAdvice(
-  { program }: CliContext,
+  { program }: { readonly program: string },
   address: string,
   space: string = YCSB_SPACE,
 ): string {

@@ -1,0 +1,28 @@
+// Turns the fields of a spec into flags, and the given flags back into a spec.
+
+import { type Command, Option } from "commander";
+import { type Field, type Spec, specName } from "../../spec/fields.ts";
+
+export const DRY_RUN = ["--dry-run", "print the plan and an estimate of its duration"] as const;
+export const SAVE = ["--save <file>", "save the command as an experiment file"] as const;
+
+/** Collects the values of a flag that is given several times. */
+export function collect(value: string, previous: string[]): string[] {
+  return [...previous, value];
+}
+
+export function addFields(command: Command, fields: readonly Field[]): Command {
+  for (const field of fields) {
+    const option = new Option(field.flag, field.text).hideHelp(field.isHidden === true);
+    if (field.isRepeatable) option.argParser(collect).default([], "none");
+    else if (field.default !== undefined) option.default(field.default);
+    command.addOption(option);
+  }
+  return command;
+}
+
+/** Returns the fields that the command line has, without defaults. */
+export function readSpec(command: Command, fields: readonly Field[]): Spec {
+  const given = fields.map(specName).filter((name) => command.getOptionValueSource(name) === "cli");
+  return Object.fromEntries(given.map((name) => [name, command.getOptionValue(name)]));
+}

@@ -1,0 +1,100 @@
+// Turns the runs of an experiment into trials. A run that fails gives a row with the reason, so that
+// the next one can begin. A resumed experiment repeats such runs, since their cause may be gone.
+
+import type { Row } from "../../../reports/model/result.ts";
+import { findRate } from "../../plan/find-rate.ts";
+import type { ExperimentPlan, ExperimentRun } from "../../plan/plan.ts";
+import { withFactors } from "../../plan/plan-text.ts";
+import type { ExecuteRun, RunObserver } from "../../run/execute-run.ts";
+import { estimateDemand, type Scheduler, type Trial } from "../../run/scheduler.ts";
+import { emptyRow } from "../../targets/empty-row.ts";
+
+interface ExperimentOutcome {
+  /** Rows in the order before shuffling, in which repeats are adjacent. */
+  readonly rows: readonly Row[];
+  /** The planned run of each row. */
+  readonly runs: readonly ExperimentRun[];
+  /** Whether the experiment, or one of its runs, ended early. */
+  readonly partial: boolean;
+  /** The error that prevented storing a row. */
+  readonly failure?: unknown;
+}
+
+export async function measureExperiment(
+  { runs }: ExperimentPlan,
+  scheduler: Scheduler,
+  execute: ExecuteRun,
+): Promise<ExperimentOutcome> {
+  const trials = runs.map((run) => createTrial(run, execute));
+  const { results, failure } = await scheduler.run({ planRound: () => trials });
+  const measured = results
+    .flatMap(({ trial, rows }) => rows.map((row) => ({ run: trial.run, row })))
+    .sort((a, b) => a.run.index - b.run.index);
+  const rows = measured.map(({ row }) => row);
+  const isShort = rows.length < runs.length || failure !== undefined;
+  return {
+    rows,
+    runs: measured.map(({ run }) => run),
+    partial: isShort || rows.some((row) => row.partial),
+    ...(failure !== undefined && { failure }),
+  };
+}
+
+function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: ExperimentRun } {
+  const isAlone = run.target !== "engine" || run.search !== undefined;
+  return {
+    run,
+    runs: [run],
+    key: run.index,
+    demand: isAlone ? undefined : estimateDemand(run, `repeat ${run.repeat}`),
+    async *execute(observer) {
+      const progress = withFactors(observer.progress, run);
+      const row = await executeRun(run, execute, { ...observer, progress });
+      if (row !== undefined && (row.operations > 0 || !row.partial)) yield row;
+    },
+  };
+}
+
+/** Undefined if the run was interrupted before it had measured anything. */
+async function executeRun(
+  { factors, search, ...run }: ExperimentRun,
+  execute: ExecuteRun,
+  observer: RunObserver,
+): Promise<Row | undefined> {
+  const { properties } = run.workload;
+  const label = (row: Row) => {
+    const described = {
+      ...row,
+      ...(Object.keys(factors).length > 0 && { factors }),
+      ...(Object.keys(properties).length > 0 && { properties }),
+    };
+    return applyAliases(described, run.as);
+  };
+  const { offer } = run;
+  try {
+    if (search === undefined || offer.kind === "closed") return label(await execute(run, observer));
+    const runAt = (ratePerSec: number) => {
+      return execute({ ...run, offer: { ...offer, ratePerSec } }, observer);
+    };
+    return label(await findRate(search, runAt));
+  } catch (error) {
+    if (observer.signal.aborted) return undefined;
+    return label({ ...emptyRow(run), failure: formatError(error) });
+  }
+}
+
+/** Labels the row with the `as` aliases of its settings. @param as the alias of its engine */
+function applyAliases(row: Row, as: string | undefined): Row {
+  const { cluster, keyspace, consistency, workload = row.benchmark } = row.factors ?? {};
+  const names = [cluster, keyspace, consistency].filter((name) => name !== undefined);
+  const benchmark = String(workload);
+  if (names.length === 0) return { ...row, benchmark, ...(as !== undefined && { engine: as }) };
+  return { ...row, benchmark, engine: [as ?? row.engine.split(" ")[0], ...names].join(" ") };
+}
+
+function formatError(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const { code } = error as { readonly code?: unknown };
+  const text = typeof code === "string" ? `${code}: ${error.message}` : error.message;
+  return text.replace(/\s*[\r\n]+\s*/g, "; ");
+}

@@ -1,0 +1,64 @@
+// Executes a trial where it belongs: an engine in a process of its own, a cluster in real time on
+// this thread, and a run that needs no real clock on a thread that has none.
+
+import type { Clock } from "../../engines/storage/machine.ts";
+import type { Row } from "../../reports/model/result.ts";
+import type { Timer } from "../measure/timer.ts";
+import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import { isVirtual } from "../spec/targets.ts";
+import type { RunTargetParts } from "../targets/run-target.ts";
+import { executeStart, type RunObserver } from "./execute-run.ts";
+import type { VirtualRun } from "./worker/run-thread.ts";
+import { passOn, type RunNote } from "./worker/trial-messages.ts";
+import { executeApart } from "./worker/trial-process.ts";
+import { WorkThread } from "./worker/work-thread.ts";
+
+/** The agents that send the load, and the credentials for a running cluster. */
+export interface LoadSource extends Pick<RunTargetParts, "agents" | "credentials" | "tls"> {
+  /** Whether faults may be commands of the user, which run in this process and never in agents. */
+  readonly allowsCommands?: boolean;
+}
+
+type WorkerOptions = Parameters<typeof executeApart>[2];
+
+interface TrialOptions extends WorkerOptions {
+  readonly clock: Clock;
+  readonly timer: Timer;
+  readonly source?: LoadSource | undefined;
+}
+
+/** Yields one row for each run. Rejects with the errors of `executeStart`, or with ToldFailure. */
+export type ExecuteTrial = (
+  trial: PlannedStart,
+  observer: RunObserver,
+  options: TrialOptions,
+) => AsyncGenerator<Row, void, undefined>;
+
+export const executeTrial: ExecuteTrial = async function* (trial, observer, options) {
+  const [first] = trial.runs as [PlannedRun];
+  const { clock, timer, dataParent, source } = options;
+  if (first.target === "engine" || trial.isSample) yield* executeApart(trial, observer, options);
+  else if (isVirtual(first)) for (const run of trial.runs) yield executeInThread(run, observer);
+  else yield* executeStart(trial, observer, { ...source, clock, timer, dataParent });
+};
+
+async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<Row> {
+  const thread = WorkThread.take<VirtualRun, RunNote, Row>(
+    new URL("./worker/run-thread.ts", import.meta.url),
+  );
+  const task = { run, keepsHistory: observer.onHistory !== undefined };
+  try {
+    const row = await thread.run(
+      task,
+      observer.signal,
+      (note) => passOn(note, observer),
+      observer.onOutput,
+    );
+    thread.release();
+    return row;
+  } catch (error) {
+    // The thread may have ended, or still contain state of the failed run.
+    await thread.close();
+    throw error;
+  }
+}

@@ -1,0 +1,23 @@
+// Decides whether the rows of a result mean that its benchmark has failed.
+
+import type { Result } from "../../reports/model/result.ts";
+
+/** Returns one line with the reason, or undefined if all runs have succeeded. */
+export function describeFailedRows({ rows }: Result): string | undefined {
+  const failed = rows.filter((row) => row.failure !== undefined);
+  if (failed.length > 0) {
+    const { engine, benchmark, failure } = failed[0]!;
+    return `${failed.length} of ${rows.length} runs failed, first ${engine} ${benchmark}: ${failure}`;
+  }
+  const cut = rows.find((row) => row.partial);
+  if (cut !== undefined) {
+    return `the result is partial: ${cut.engine} ${cut.benchmark}: ${cut.notes.join("; ")}`;
+  }
+  // Errors during injected faults are expected, and do not fail the run.
+  const withErrors = rows.filter((row) => row.errors > 0 && row.faults === undefined);
+  if (withErrors.length === 0) return undefined;
+  const errors = withErrors.reduce((sum, row) => sum + row.errors, 0);
+  const { engine, benchmark, errorSamples } = withErrors[0]!;
+  const sample = errorSamples?.[0] ?? "values that were read were not those that were written";
+  return `${errors} operations failed, first in ${engine} ${benchmark}: ${sample}`;
+}

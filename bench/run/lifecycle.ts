@@ -1,0 +1,199 @@
+// The steps of every benchmark, for the command line and the library alike.
+//
+//  1. The method checks its spec, and plans. A dry run ends here.
+//  2. The machine is described, and the journal of an interrupted benchmark is read.
+//  3. The method measures, by giving its trials to the scheduler.
+//  4. The rows become a result, which records the spec and is compared with the one it repeats.
+//  5. The report is written, and everything that the method has acquired is released.
+
+import os from "node:os";
+import { wallClockMs } from "../../engines/storage/machine.ts";
+import { addressOf } from "../../reports/analysis/address.ts";
+import type { Result } from "../../reports/model/result.ts";
+import { captureEnvironment } from "../doctor/environment.ts";
+import { makeResult, type ResultFacts } from "../measure/result.ts";
+import { defaultsOf } from "../plan/engine-defaults.ts";
+import { collectModules } from "../plan/user-modules.ts";
+import type { Benchmark, Measurement, Method, PlanDescription, Session } from "./benchmark.ts";
+import { roomBytes } from "./capacity.ts";
+import type { BenchContext } from "./context.ts";
+import { createRunExecutor } from "./executor.ts";
+import type { JournalSession } from "./journal.ts";
+import { Resume } from "./resume.ts";
+import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
+
+export interface Outcome<Details> {
+  readonly result: Result;
+  readonly details: Details;
+  readonly isInterrupted: boolean;
+  /** Errors that came too late to lose the result, in their order: the first is the cause. */
+  readonly failures: readonly unknown[];
+  /** The path of the report's page, if one was written. */
+  readonly reportFile?: string;
+  /** Whether the same benchmark with the same output folder would continue this one. */
+  readonly canResume: boolean;
+}
+
+/** Rejects if the spec is wrong, or if an error comes before anything is measured. */
+export async function runBenchmark<Details>(
+  method: Method<Details>,
+  context: BenchContext,
+): Promise<Outcome<Details>> {
+  const resources = new AsyncDisposableStack();
+  const session = createSession(context, resources, false);
+  let outcome: Outcome<Details>;
+  try {
+    outcome = await measure(await method(session), session, context);
+  } catch (error) {
+    // An error of the release would hide its cause.
+    await resources.disposeAsync().catch(() => {});
+    throw error;
+  }
+  try {
+    await resources.disposeAsync();
+    return outcome;
+  } catch (error) {
+    return { ...outcome, failures: [...outcome.failures, error] };
+  }
+}
+
+/** Plans a benchmark, and lets `use` examine it. Only `describe` may try engines briefly. */
+export async function planBenchmark<T>(
+  method: Method<unknown>,
+  context: BenchContext,
+  use: (plan: Benchmark<unknown>["plan"], describe: () => Promise<PlanDescription>) => Promise<T>,
+): Promise<T> {
+  const resources = new AsyncDisposableStack();
+  const session = createSession(context, resources, true);
+  try {
+    const benchmark = await method(session);
+    return await use(benchmark.plan, () => benchmark.describe(createScheduler(benchmark, session)));
+  } finally {
+    await resources.disposeAsync();
+  }
+}
+
+function createSession(
+  context: BenchContext,
+  resources: AsyncDisposableStack,
+  isDryRun: boolean,
+): Session {
+  return {
+    ...context,
+    isDryRun,
+    warn: (message) => context.emit({ type: "warning", message }),
+    defer: (release) => resources.defer(release),
+    allowMemoryLimits: async (runs) => {
+      const hasLimit = runs.some(({ memoryBytes }) => memoryBytes !== undefined);
+      if (hasLimit && !isDryRun) await context.allowMemoryLimits();
+    },
+  };
+}
+
+/** An engine that hangs must not delay the estimate for long. */
+const PROBE_MS_MAX = 5000;
+
+function createScheduler(
+  { dataParent }: Benchmark<unknown>,
+  session: Session,
+  recording?: Pick<SchedulerOptions, "environment" | "journal" | "onState">,
+): Scheduler {
+  const { clock, signal, emit } = session;
+  return new Scheduler({
+    ...recording,
+    clock,
+    signal,
+    emit,
+    probe: createRunExecutor(session, { dataParent, limitMs: PROBE_MS_MAX }),
+    virtualAtOnce: os.availableParallelism(),
+    findCapacityBytes: () => roomBytes(dataParent),
+  });
+}
+
+async function measure<Details>(
+  benchmark: Benchmark<Details>,
+  session: Session,
+  context: BenchContext,
+): Promise<Outcome<Details>> {
+  const { out, earlier, signal, emit, onState } = context;
+  const startedAtMs = wallClockMs();
+  const environment = captureEnvironment(benchmark.dataParent);
+  const repeats = earlier && addressOf(earlier);
+  const origin: JournalSession = {
+    startedAt: new Date(startedAtMs).toISOString(),
+    environment,
+    repeats,
+  };
+  const resume = Resume.open(benchmark, session, origin);
+  // The modules are read now, since the user may edit them while the benchmark runs.
+  const modules = collectModules(benchmark.engines, benchmark.withCode === true);
+  const journal = resume?.journal;
+  const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
+
+  const { summary, runs, estimatedMs } = await benchmark.describe(scheduler);
+  for (const message of summary) emit({ type: "info", message });
+  emit({ type: "plan", ...(runs !== undefined && { runs }) });
+  scheduler.begin(estimatedMs);
+  const measurement = await benchmark.measure(scheduler);
+
+  const result = await assembleResult(benchmark, measurement, session, {
+    argv: context.argv,
+    repeats,
+    ...(modules.length > 0 && { modules }),
+    ...(resume?.traceRows(scheduler.rows) ?? { startedAtMs, environment }),
+  });
+  const { details, failure } = measurement;
+  const failures = failure === undefined ? [] : [failure];
+  const isInterrupted = signal.aborted;
+  const canResume = resume !== undefined && result.partial && result.rows.length > 0;
+  const outcome = { result, details, isInterrupted, failures, canResume };
+  // A result without rows would only keep the next attempt out of the folder.
+  const isEmpty = result.rows.length === 0 && (isInterrupted || failures.length > 0);
+  if (out === undefined || isEmpty) return outcome;
+  try {
+    const { saveReport } = await import("./save-report.ts");
+    const reportFile = await saveReport(out, result);
+    if (!result.partial) resume?.finish();
+    return { ...outcome, reportFile };
+  } catch (error) {
+    return { ...outcome, failures: [...failures, error] };
+  }
+}
+
+type Provenance = Pick<
+  ResultFacts,
+  "argv" | "repeats" | "modules" | "startedAtMs" | "finishedAtMs" | "environment" | "sessions"
+>;
+
+async function assembleResult(
+  { spec, engines }: Benchmark<unknown>,
+  measurement: Measurement<unknown>,
+  session: Session,
+  provenance: Provenance,
+): Promise<Result> {
+  const { environment } = provenance;
+  const warnings = new Set([...environment.warnings, ...(measurement.warnings ?? [])]);
+  const repeated = await compareWithEarlier(session, measurement);
+  const claims = [...(measurement.claims ?? []), ...(repeated?.claims ?? [])];
+  return makeResult({
+    ...measurement,
+    ...provenance,
+    environment: { ...environment, warnings: [...warnings] },
+    experiment: spec,
+    engineDefaults: await defaultsOf(engines),
+    claims: claims.length > 0 ? claims : undefined,
+    agreement: repeated?.agreement,
+  });
+}
+
+/** Undefined unless the benchmark repeats a result. */
+async function compareWithEarlier({ earlier, warn }: Session, { rows }: Measurement<unknown>) {
+  if (earlier === undefined) return undefined;
+  const { judgeAgain } = await import("../methods/claims/evaluate.ts");
+  const compared = judgeAgain(earlier, rows);
+  if (compared.claims.length === 0) {
+    const why = "an order of speeds takes repeats, and amplification no compactions that are due";
+    warn(`the result has nothing to compare: ${why}`);
+  }
+  return compared;
+}

@@ -1,0 +1,28 @@
+// Converts the progress of runs to events.
+
+import type { RunProgress } from "../measure/progress.ts";
+import type { Emit } from "./events.ts";
+
+/** Phases are numbered per process, so that events of concurrent runs never share a number. */
+let phases = 0;
+
+/** Returns the receiver for one sequence of phases, such as those of a trial. */
+export function emitPhases(emit: Emit): RunProgress {
+  let phase: number | undefined;
+  const end: RunProgress["end"] = (row) => {
+    if (phase !== undefined) emit({ type: "phase-end", phase, ...(row && { row }) });
+    phase = undefined;
+  };
+  return {
+    begin(label, isMeasured) {
+      end(undefined);
+      phase = ++phases;
+      emit({ type: "phase-start", phase, label, isMeasured });
+    },
+    update(progress) {
+      if (phase !== undefined) emit({ type: "phase-progress", phase, progress });
+    },
+    end,
+    leftOut: (message) => emit({ type: "info", message }),
+  };
+}

@@ -1,0 +1,272 @@
+// Runs the trials of every benchmark. A trial is one store with one or several runs on it.
+//
+//  1. The stopping rule says whether another round of trials is needed.
+//  2. Trials that the journal has are not run again.
+//  3. Trials in real time run in the order of their round, so that each has the machine to itself.
+//     Those of the same group run side by side in time slices, as far as the machine has capacity,
+//     and begin each run together.
+//  4. Trials in virtual time come last and run concurrently, since load does not affect them.
+//  5. After an interrupt or a fatal error, running trials end, and no others begin.
+
+import type { Clock } from "../../engines/storage/machine.ts";
+import { withEnvironment } from "../../reports/analysis/provenance.ts";
+import type { Environment, Row } from "../../reports/model/result.ts";
+import type { RunSettings } from "../plan/combinations.ts";
+import { isVirtual } from "../spec/targets.ts";
+import type { BenchContext } from "./context.ts";
+import { type EstimatedRun, tryRates } from "./estimate.ts";
+import type { ExecuteRun, RunObserver } from "./execute-run.ts";
+import type { Journal, TrialKey } from "./journal.ts";
+import { emitPhases } from "./phase-events.ts";
+import { RemainingTime } from "./remaining-time.ts";
+import { WorkMeter } from "./work-meter.ts";
+
+export interface Trial {
+  /** Its runs in order, for the estimate; empty if they are unknown. */
+  readonly runs: readonly EstimatedRun[];
+  /** Identifies it in the journal. Without a key, it is never stored. */
+  readonly key?: TrialKey;
+  /** Without a demand, it runs alone. */
+  readonly demand?: Demand | undefined;
+  /** Yields the row of each run. */
+  execute(observer: RunObserver): AsyncIterable<Row>;
+}
+
+export interface Demand {
+  /** Equal for trials that may run side by side. */
+  readonly group: string;
+  /** The size of its data and caches. */
+  readonly bytes: number;
+}
+
+/** @param scope distinguishes trials that must not run together in spite of equal workloads */
+export function estimateDemand(run: RunSettings, scope = ""): Demand {
+  const { workload, cacheBytes, memoryBytes } = run;
+  const bytes = memoryBytes ?? workload.records * workload.valueBytes + cacheBytes;
+  return { group: JSON.stringify([scope, workload]), bytes };
+}
+
+export interface TrialResult<T extends Trial = Trial> {
+  readonly trial: T;
+  readonly rows: readonly Row[];
+  /** Whether it reached its end, without an error or an interrupt. */
+  readonly isComplete: boolean;
+  /** The error with which it rejected. */
+  readonly error?: unknown;
+}
+
+export interface RoundsDone {
+  /** The number of rounds that have ended. */
+  readonly rounds: number;
+  /** The mean time of these rounds; 0 before the first. */
+  readonly roundMs: number;
+}
+
+/** Returns the number of rounds that it expects still to be needed; 0 ends the schedule. */
+export type StoppingRule = (done: RoundsDone) => number;
+
+export function stopAfter(count: number): StoppingRule {
+  return ({ rounds }) => count - rounds;
+}
+
+export interface Schedule<T extends Trial> {
+  /** @param round 0-based */
+  planRound(round: number): readonly T[] | Promise<readonly T[]>;
+  /** Default: one round. */
+  readonly rule?: StoppingRule;
+  /** Called before the rule, with the results in the order of the round. */
+  readonly onRound?: (results: readonly TrialResult<T>[]) => void;
+  /** Whether the error of a trial is fatal. By default the other trials continue. */
+  readonly stopsAtError?: boolean;
+}
+
+export interface ScheduleOutcome<T extends Trial> {
+  /** In the order of the rounds. A trial that never began has no result. */
+  readonly results: readonly TrialResult<T>[];
+  /** The fatal error, such as a journal that cannot be written. */
+  readonly failure?: unknown;
+}
+
+export interface SchedulerOptions extends Pick<BenchContext, "signal" | "emit" | "onState"> {
+  readonly clock: Clock;
+  /** Executes the short trials by which the speed of engines is estimated. */
+  readonly probe: ExecuteRun;
+  /** The number of concurrent trials in virtual time, at least 1. */
+  readonly virtualAtOnce: number;
+  /** Returns the bytes that trials side by side may have together. */
+  readonly findCapacityBytes: () => number;
+  /** The machine, which is recorded in each row. Absent in a dry run. */
+  readonly environment?: Environment | undefined;
+  readonly journal?: Journal | undefined;
+}
+
+export class Scheduler {
+  /** All rows that trials have given so far, as the journal knows them. */
+  readonly rows: Row[] = [];
+  readonly #options: SchedulerOptions;
+  readonly #meter: WorkMeter;
+
+  constructor(options: SchedulerOptions) {
+    this.#options = options;
+    this.#meter = new WorkMeter(options.virtualAtOnce);
+  }
+
+  /** Whether the journal has this trial, so that it will not run. */
+  isDone(key: TrialKey): boolean {
+    return this.#options.journal?.find(key) !== undefined;
+  }
+
+  /** Estimates the time of runs. If they take long, their engines are tried briefly first. */
+  async estimateMs(runs: readonly EstimatedRun[]): Promise<number> {
+    const { signal, probe, emit } = this.#options;
+    const message = "trying each engine briefly, to estimate the time";
+    const onBegin = () => emit({ type: "warning", message });
+    this.#meter.rateOf = await tryRates(runs, { signal, execute: probe, onBegin });
+    return this.#meter.estimateMs(runs);
+  }
+
+  /** Starts the estimate of the remaining time, which covers all later schedules. */
+  begin(totalMs: number): void {
+    const { clock, emit } = this.#options;
+    this.#meter.begin(new RemainingTime(clock, emit), totalMs);
+  }
+
+  /** Rejects only if a function of the schedule does. Only one schedule may run at a time. */
+  async run<T extends Trial>(schedule: Schedule<T>): Promise<ScheduleOutcome<T>> {
+    const { signal, clock } = this.#options;
+    const { rule = stopAfter(1), stopsAtError = false } = schedule;
+    const results: TrialResult<T>[] = [];
+    const startNs = clock.now();
+    for (let rounds = 0; rounds === 0 || !signal.aborted; rounds++) {
+      const roundMs = rounds === 0 ? 0 : (clock.now() - startNs) / 1e6 / rounds;
+      const needed = rule({ rounds, roundMs });
+      if (needed <= 0) break;
+      const round = new Round(await schedule.planRound(rounds), stopsAtError);
+      this.#restore(round);
+      const workMs = this.#meter.estimateMs(round.listPending().flatMap(({ runs }) => runs));
+      const fullMs = this.#meter.estimateMs(round.trials.flatMap(({ runs }) => runs));
+      this.#meter.setScheduled(workMs + (needed - 1) * fullMs, rounds === 0);
+      await this.#runRound(round);
+      results.push(...round.listResults());
+      schedule.onRound?.(round.listResults());
+      if (round.failures.length > 0) return { results, failure: round.failures[0] };
+    }
+    return { results };
+  }
+
+  #restore<T extends Trial>(round: Round<T>): void {
+    for (const trial of round.trials) {
+      const rows = trial.key === undefined ? undefined : this.#options.journal?.find(trial.key);
+      if (rows === undefined) continue;
+      for (const row of rows) this.#addRow(row);
+      round.results.set(trial, { trial, rows, isComplete: true });
+    }
+  }
+
+  async #runRound<T extends Trial>(round: Round<T>): Promise<void> {
+    const { signal, virtualAtOnce, findCapacityBytes } = this.#options;
+    const runBatches = async (batches: Iterable<readonly T[]>): Promise<void> => {
+      for (const batch of batches) {
+        if (signal.aborted || round.failures.length > 0) return;
+        await runInLockstep(batch.map((trial) => this.#runTrial(trial, round)));
+      }
+    };
+    const pending = round.listPending();
+    const real = pending.filter((trial) => !isInVirtualTime(trial));
+    if (real.length > 0) await runBatches(formBatches(real, findCapacityBytes()));
+    // The loops share one iterator, so that each trial runs once.
+    const virtual = pending.filter(isInVirtualTime).map((trial) => [trial]);
+    const queue = virtual.values();
+    await Promise.all(Array.from({ length: virtualAtOnce }, () => runBatches(queue)));
+  }
+
+  /** Pauses after each row. Never rejects. */
+  async *#runTrial<T extends Trial>(trial: T, round: Round<T>): AsyncGenerator<void, void> {
+    const { signal, emit, onState, environment } = this.#options;
+    const meter = this.#meter.meterTrial(trial.runs, emitPhases(emit));
+    const { progress } = meter;
+    const onOutput: RunObserver["onOutput"] = (stream, text) =>
+      emit({ type: "output", stream, text });
+    const rows: Row[] = [];
+    try {
+      for await (const measured of trial.execute({ signal, progress, onState, onOutput })) {
+        const row = environment === undefined ? measured : withEnvironment(measured, environment);
+        rows.push(row);
+        this.#addRow(row);
+        meter.finishRun();
+        yield;
+      }
+      const hasAllRows = rows.length > 0 && rows.length === trial.runs.length;
+      const isComplete = !signal.aborted || (hasAllRows && rows.every((row) => !row.partial));
+      round.results.set(trial, { trial, rows, isComplete });
+      if (isComplete) this.#store(trial, rows, round);
+    } catch (error) {
+      round.results.set(trial, { trial, rows, isComplete: false, error });
+      if (round.stopsAtError) round.failures.push(error);
+    }
+    progress.end(undefined);
+    meter.finish();
+  }
+
+  #store<T extends Trial>({ key }: T, rows: readonly Row[], round: Round<T>): void {
+    try {
+      if (key !== undefined && rows.length > 0) this.#options.journal?.add(key, rows);
+    } catch (error) {
+      round.failures.push(error);
+    }
+  }
+
+  #addRow(row: Row): void {
+    this.rows.push(row);
+    this.#options.emit({ type: "row", row });
+  }
+}
+
+class Round<T extends Trial> {
+  readonly trials: readonly T[];
+  readonly stopsAtError: boolean;
+  readonly results = new Map<T, TrialResult<T>>();
+  readonly failures: unknown[] = [];
+
+  constructor(trials: readonly T[], stopsAtError: boolean) {
+    this.trials = trials;
+    this.stopsAtError = stopsAtError;
+  }
+
+  listPending(): T[] {
+    return this.trials.filter((trial) => !this.results.has(trial));
+  }
+
+  listResults(): TrialResult<T>[] {
+    return this.trials.flatMap((trial) => this.results.get(trial) ?? []);
+  }
+}
+
+function isInVirtualTime({ runs: [first] }: Trial): boolean {
+  return first !== undefined && isVirtual(first);
+}
+
+/** Makes batches as large as the capacity allows, each at the position of its first trial. */
+function formBatches<T extends Trial>(trials: readonly T[], capacityBytes: number): T[][] {
+  const batches: { readonly trials: T[]; readonly group: string | undefined; bytes: number }[] = [];
+  for (const trial of trials) {
+    const { group, bytes = 0 } = trial.demand ?? {};
+    const batch = batches.find((each) => {
+      return group !== undefined && each.group === group && each.bytes + bytes <= capacityBytes;
+    });
+    if (batch === undefined) batches.push({ trials: [trial], group, bytes });
+    else {
+      batch.trials.push(trial);
+      batch.bytes += bytes;
+    }
+  }
+  return batches.map((batch) => batch.trials);
+}
+
+/** Advances all iterators by one step at a time, until each has ended. */
+async function runInLockstep(iterators: readonly AsyncIterator<void>[]): Promise<void> {
+  for (let running = iterators; running.length > 0; ) {
+    const steps = await Promise.all(running.map((iterator) => iterator.next()));
+    running = running.filter((_, i) => steps[i]!.done !== true);
+  }
+}

@@ -1,0 +1,298 @@
+// The fields of the spec of a command such as `choose`. One declaration serves the flags of the
+// command, a file that `--save` writes, the record in a result, and the argument of the library.
+// Values are kept as the text that follows a flag, so that all four have the same checks.
+
+import { unknownName } from "../../workloads/nearest.ts";
+import { mergeProperties } from "../../workloads/properties.ts";
+import { COUNT_UNITS, hasOwnComma, parseQuantity } from "../system/quantity.ts";
+import { UsageError } from "../system/usage.ts";
+import { commandWithoutPasswords } from "../system/without-passwords.ts";
+import { explain } from "./explain.ts";
+import { hasEffect } from "./idle.ts";
+import { parseValues } from "./numbers.ts";
+import type { Setting } from "./setting.ts";
+import { ASKED, type AskedSettings, askedSchema } from "./table.ts";
+import type { TargetKind } from "./targets.ts";
+
+/** The fields that were given, by their names in camel case. A switch is `true`. */
+export type Spec = Readonly<Record<string, string | true | readonly string[]>>;
+
+/** A spec as a file has it: by the names of its flags, with lists split. */
+export type FileSpec = Readonly<Record<string, string | readonly string[]>>;
+
+export interface Field {
+  /** As the help shows it: `--scan-length <n>`. A switch has no value. */
+  readonly flag: string;
+  readonly text: string;
+  readonly default?: string;
+  /** Whether it collects the values of several flags. Its default is the empty list. */
+  readonly isRepeatable?: true;
+  /** Whether the help omits it. */
+  readonly isHidden?: true;
+}
+
+export const WITH_CODE: Field = {
+  flag: "--with-code",
+  text: "let the result carry the code of your own engines and compaction policies",
+};
+
+/** How a command differs from the table of settings in one of them. */
+interface Override {
+  readonly default?: string;
+  /** The default in words, where the command determines it. */
+  readonly otherwise?: string;
+  /** Whether it takes several values: 1,2. */
+  readonly isList?: boolean;
+}
+
+/** By their path in an experiment file. A group includes its settings, except those set to false. */
+export type TakenSettings = Readonly<Record<string, Override | false>>;
+
+interface TakenSetting extends Override {
+  readonly setting: Setting;
+  /** Its flag, followed by the earlier spellings that mean nothing else in this command. */
+  readonly fields: readonly Field[];
+}
+
+type Values = Readonly<Record<string, unknown>>;
+
+interface RecordOptions {
+  /** The targets of the runs. Defaults that affect none of them are omitted. */
+  readonly targets: readonly TargetKind[];
+  /** Defaults that follow from other fields; undefined removes one. */
+  readonly derived?: Readonly<Record<string, FileSpec[string] | undefined>>;
+  /** Fields that replace the given ones; undefined removes one. */
+  readonly replaced?: RecordOptions["derived"];
+}
+
+export class SpecFields {
+  /** The name of the command, as `ycsb load`. */
+  readonly command: string;
+  /** The command's own fields, followed by those of settings. */
+  readonly all: readonly Field[];
+  readonly #own: readonly Field[];
+  readonly #settings: readonly TakenSetting[];
+
+  /** @param own fields that take precedence over settings with the same flag */
+  constructor(command: string, own: readonly Field[], taken: TakenSettings) {
+    this.command = command;
+    this.#own = own;
+    const isFree = (field: Field) => !own.some((each) => flagName(each) === flagName(field));
+    this.#settings = ASKED.flatMap((setting) => {
+      const group = taken[setting.path.split(".")[0]!];
+      const given = taken[setting.path] ?? group;
+      if (given === undefined || given === false || setting.flag === undefined) return [];
+      const override = { ...group, ...given };
+      const [current, ...older] = declareSetting(setting, override);
+      return [{ ...override, setting, fields: [current!, ...older.filter(isFree)] }];
+    });
+    this.all = [...own, ...this.#settings.flatMap(({ fields }) => fields).filter(isFree)];
+  }
+
+  /** Whether the setting with this name in a spec takes several values. */
+  isList(name: string): boolean {
+    return this.#settings.some(({ isList, fields }) => {
+      return isList && fields.some((field) => specName(field) === name);
+    });
+  }
+
+  /** Adds the defaults of the command's own fields. `Complete` describes these fields. */
+  withDefaults<Complete extends object>(spec: Spec): Complete {
+    const defaults = this.all.flatMap((field) => {
+      const value = field.isRepeatable ? [] : field.default;
+      return value === undefined ? [] : [[specName(field), value]];
+    });
+    return { ...Object.fromEntries(defaults), ...spec };
+  }
+
+  /** Checks the object of a program for its names and types. Throws UsageError. */
+  parse(input: unknown): Spec {
+    if (typeof input !== "object" || input === null || Array.isArray(input)) {
+      throw new UsageError(`the spec of ${this.command} must be an object`);
+    }
+    const shown = this.all.filter(({ isHidden }) => !isHidden);
+    const entries = Object.entries(input).flatMap(([name, value]) => {
+      const field = shown.find((each) => specName(each) === name);
+      if (field === undefined) {
+        throw new UsageError(`${name}: ${unknownName("field", name, shown.map(specName))}`);
+      }
+      const parsed = value === undefined ? undefined : parseValue(field, value);
+      return parsed === undefined ? [] : [[name, parsed]];
+    });
+    return Object.fromEntries(entries);
+  }
+
+  /**
+   * Reads the settings of a spec as a part of an experiment file. Throws UsageError.
+   *
+   * @param fixed settings that the command determines, as in a file
+   * @param target refuses settings that do not apply to it
+   */
+  readSettings(
+    spec: object,
+    fixed: Readonly<Record<string, Values | readonly Values[]>>,
+    target?: TargetKind,
+  ): AskedSettings {
+    const part: Record<string, unknown> = { ...fixed };
+    const values = spec as Values;
+    const flagsByPath = new Map<string, string>();
+    for (const { setting, fields, isList, default: standard } of this.#settings) {
+      const [field, another] = fields.filter((each) => values[specName(each)] !== undefined);
+      const flag = `--${flagName(field ?? fields[0]!)}`;
+      if (another !== undefined) {
+        throw new UsageError(`${flag} and --${flagName(another)} are the same: give one of them`);
+      }
+      const value = field === undefined ? standard : values[specName(field)];
+      if (value === undefined) continue;
+      const { targets } = setting;
+      if (target !== undefined && targets?.includes(target) === false) {
+        const what = `${flag} is for target ${targets.join(", ")}`;
+        throw new UsageError(`${what}, and not for ${target}: leave one of them out`);
+      }
+      if (Array.isArray(value)) {
+        setPath(part, setting.path, Object.fromEntries(mergeProperties([], value)));
+        continue;
+      }
+      flagsByPath.set(setting.path, flag);
+      const text = field?.isHidden ? withUnit(String(value), setting.olderUnit) : String(value);
+      setPath(part, setting.path, value === true || (isList ? parseValues(flag, text) : text));
+    }
+    const result = askedSchema.safeParse(part, { reportInput: true });
+    if (result.success) return result.data;
+    throw this.#explainMistake(explain(result.error.issues)[0]!, flagsByPath);
+  }
+
+  /** The spec as a result records it: with every default that is a single value. */
+  record(spec: Spec, { targets, derived, replaced }: RecordOptions): Record<string, FileSpec> {
+    const complete = this.withDefaults<Values>(spec);
+    const defaults = [
+      ...this.#own.map((field) => [flagName(field), field.default]),
+      ...this.#settings
+        .filter(({ fields }) => this.all.includes(fields[0]!))
+        .filter(({ setting }) => isInEffect(setting, complete, targets))
+        .map((taken) => [flagName(taken.fields[0]!), findDefault(taken)]),
+    ];
+    const given = this.all.flatMap((field) => {
+      const value = spec[specName(field)];
+      if (value === undefined) return [];
+      const [name, values] = toCurrentSpelling(flagName(field), [value].flat().map(String), field);
+      return [[name, toFileValue(values, field.isRepeatable === true)]];
+    });
+    const all: Readonly<Record<string, FileSpec[string] | undefined>> = {
+      ...Object.fromEntries(defaults),
+      ...derived,
+      ...Object.fromEntries(given),
+      ...replaced,
+    };
+    const recorded = Object.entries(all).flatMap(([name, values = []]) => {
+      const [first, ...others] = [values].flat();
+      return first === undefined ? [] : [[name, others.length === 0 ? first : values]];
+    });
+    return { [this.command]: Object.fromEntries(recorded) };
+  }
+
+  #explainMistake(
+    { path, message }: ReturnType<typeof explain>[number],
+    flagsByPath: ReadonlyMap<string, string>,
+  ): UsageError {
+    const at = path.filter((step) => typeof step === "string").join(".");
+    // A mistake in a group as a whole is reported for one of its flags.
+    const inGroup = [...flagsByPath].find(([each]) => each.split(".")[0] === path[0]);
+    const flag = flagsByPath.get(at) ?? inGroup?.[1];
+    const isList = this.#settings.some((each) => each.isList && each.setting.path === at);
+    const [, several = ""] = /"([^"]*,[^"]*)"/.exec(message) ?? [];
+    if (!isList && several !== "" && parseValues(flag!, several).length > 1) {
+      return new UsageError(`${flag} "${several}" is a list, and it takes one value here`);
+    }
+    const hint =
+      /decimal comma/.test(message) && isList ? ", or a space behind it for two values" : "";
+    return new UsageError(`${flag}${message.startsWith('"') ? "" : ":"} ${message}${hint}`);
+  }
+}
+
+/** The flag without its dashes and its value: `scan-length`. Of two, the long one counts. */
+export function flagName({ flag }: Pick<Field, "flag">): string {
+  return /-([\w][\w-]*)(?: [<[].*)?$/.exec(flag)![1]!;
+}
+
+/** The name in a spec: `scanLength`. */
+export function specName(field: Pick<Field, "flag">): string {
+  return flagName(field).replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/** Undefined for a switch that is off. */
+function parseValue(field: Field, value: unknown): Spec[string] | undefined {
+  const name = specName(field);
+  if (!field.flag.includes("<")) {
+    if (typeof value !== "boolean") throw new UsageError(`${name}: expected true or false`);
+    return value || undefined;
+  }
+  const values: unknown[] = Array.isArray(value) ? value : [value];
+  if (values.some((each) => typeof each !== "string" && typeof each !== "number")) {
+    throw new UsageError(`${name}: expected a text, a number, or a list of them`);
+  }
+  if (field.isRepeatable) return values.map(String);
+  if (values.length === 0) throw new UsageError(`${name}: the list is empty; name a value`);
+  // Without the space, 1 and 1KiB would be read as a number with a decimal comma.
+  return values.join(", ");
+}
+
+/** Returns the name and the values that mean the same as those of an earlier spelling. */
+export function toCurrentSpelling(
+  name: string,
+  values: readonly string[],
+  { isHidden }: Pick<Field, "isHidden">,
+): readonly [name: string, values: readonly string[]] {
+  const setting = ASKED.find(({ older }) => isHidden && older?.includes(`--${name}`));
+  if (setting === undefined) return [name, values];
+  const converted = values.map((value) => withUnit(value, setting.olderUnit));
+  return [flagName({ flag: setting.flag! }), converted];
+}
+
+/** Splits a list into its values, and removes passwords. */
+export function toFileValue(values: readonly string[], isRepeatable: boolean): FileSpec[string] {
+  const all = commandWithoutPasswords(values);
+  const [first = ""] = all;
+  // A text such as "read p99 < 1 ms, memory < 500 MB" stays in one piece.
+  const isList = all.length === 1 && !isRepeatable && !/\s/.test(first) && !hasOwnComma(first);
+  const list = isList ? first.split(",") : all;
+  return list.length === 1 ? first : list;
+}
+
+function declareSetting(setting: Setting, override: Override): Field[] {
+  const { older = [] } = setting;
+  const flag = setting.flag!;
+  const shown = override.otherwise ?? override.default ?? setting.default;
+  const [value = ""] = /<.*>/.exec(flag) ?? [];
+  const [sentence] = setting.text.split(/\.(?: |$)/);
+  const summary = sentence!.replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase());
+  const text = shown === undefined ? summary : `${summary} (default: ${shown})`;
+  return [
+    { flag, text, ...(value === "<name=value>" && { isRepeatable: true }) },
+    ...older.map((each) => ({ flag: `${each} ${value}`, text: "", isHidden: true as const })),
+  ];
+}
+
+/** The default of a setting, where it is a single value. */
+function findDefault({ setting, otherwise, default: own }: TakenSetting): string | undefined {
+  const value = own ?? (otherwise === undefined ? setting.value : undefined);
+  return value === undefined || typeof value === "object" ? undefined : String(value);
+}
+
+function isInEffect({ path }: Setting, spec: Values, targets: readonly TargetKind[]): boolean {
+  if (path === "load.arrivals") return spec.rate !== undefined;
+  // Consensus decides on linearizable keys, whatever the levels are.
+  if (path.startsWith("consistency.") && spec.conflicts === "linearizable") return false;
+  return targets.some((target) => hasEffect(path, target));
+}
+
+/** A number alone gets the unit that an earlier flag had in its name or description. */
+function withUnit(text: string, unit: string | undefined): string {
+  const value = parseQuantity(text, COUNT_UNITS);
+  return unit === undefined || Number.isNaN(value) ? text : `${value}${unit}`;
+}
+
+function setPath(part: Record<string, unknown>, path: string, value: unknown): void {
+  const [group, name] = path.split(".") as [string, string?];
+  part[group] = name === undefined ? value : { ...(part[group] as Values), [name]: value };
+}
