@@ -1,0 +1,95 @@
+// Turns the fields of spec/cluster-fields.ts into the clusters that a command measures.
+
+import type { Keyspace } from "../../cluster/keyspace.ts";
+import type { Durability } from "../../engines/engine.ts";
+import { CENTRE } from "../measure/centres.ts";
+import {
+  CLUSTER_FIELDS,
+  CLUSTER_SETTINGS,
+  type ClusterSpec,
+  REQUEST_FIELDS,
+} from "../spec/cluster-fields.ts";
+import { SpecFields } from "../spec/fields.ts";
+import {
+  checkQuorums,
+  clusterLabel,
+  keyspaceOf,
+  type MeasuredCluster,
+  totalOf,
+} from "../stores/measured-cluster.ts";
+import { UsageError } from "../system/usage.ts";
+import { combinationsFor, makeRun } from "./combinations.ts";
+
+const FIELDS = new SpecFields("cluster", [], CLUSTER_SETTINGS);
+
+/**
+ * Returns one cluster for each R and W, or level, and none without `--nodes`. Throws UsageError,
+ * and ClusterError CLUSTER_SETTINGS for impossible settings.
+ */
+export function parseClusters(spec: ClusterSpec, durability: Durability): MeasuredCluster[] {
+  if (spec.nodes === undefined) {
+    refuse(spec, [...CLUSTER_FIELDS, ...REQUEST_FIELDS], "is for a cluster: give --nodes too");
+    return [];
+  }
+  const clusters = listClusters(spec);
+  const names = clusters.map((cluster) => clusterLabel("a cluster", cluster));
+  const twice = names.find((name, i) => names.indexOf(name) < i);
+  if (twice !== undefined) {
+    throw new UsageError(`${twice} is given twice; for several runs use --repeat`);
+  }
+  for (const cluster of clusters) {
+    const [nodes, n] = [totalOf(cluster.nodes), totalOf(cluster.replicas)];
+    if (n > nodes) {
+      throw new UsageError(`--n ${n} replicas on --nodes ${nodes}: give at least ${n} nodes`);
+    }
+    check(spec, cluster, durability);
+  }
+  return clusters;
+}
+
+/**
+ * Reads the request settings for a running cluster. Throws UsageError, and ClusterError
+ * CLUSTER_SETTINGS for quorums larger than N.
+ */
+export function parseRemoteCluster(
+  spec: ClusterSpec,
+  { replicas, conflicts, durability }: Keyspace,
+  nodes: number,
+): MeasuredCluster {
+  refuse(spec, CLUSTER_FIELDS, "cannot change a running cluster: use one with this setting");
+  const [asked, another] = listClusters(spec);
+  if (another !== undefined) throw new UsageError("a run has one level, or one R and W");
+  // The number of nodes in each data centre is unknown here.
+  const placed = { nodes: { [CENTRE]: nodes }, replicas: { [CENTRE]: totalOf(replicas) } };
+  const cluster = { ...asked!, ...placed, conflicts };
+  check(spec, cluster, durability);
+  return cluster;
+}
+
+/** Lists of R and W are pairs: `--r 1,2 --w 3,2` has R 1 with W 3, and R 2 with W 2. */
+function listClusters(spec: ClusterSpec): MeasuredCluster[] {
+  const part = FIELDS.readSettings(spec, { workload: { name: "any" } });
+  const { r = [], w = [], ...others } = part.consistency[0]!;
+  if (r.length !== w.length) {
+    throw new UsageError(`--r ${r} and --w ${w}: list as many of one as of the other`);
+  }
+  const pairs = r.map((read, i) => ({ ...others, r: [read], w: [w[i]!] }));
+  const consistency = pairs.length === 0 ? [others] : pairs;
+  const all = combinationsFor({ value: "process", places: [] }, { ...part, consistency });
+  return all.map(({ value }) => makeRun(value, undefined).cluster!);
+}
+
+function check(spec: ClusterSpec, cluster: MeasuredCluster, durability: Durability): void {
+  if (cluster.conflicts === "linearizable") {
+    refuse(spec, REQUEST_FIELDS, "has no effect with --conflicts linearizable");
+  }
+  checkQuorums(keyspaceOf("ycsb", cluster, durability), cluster);
+}
+
+/** Throws UsageError for the first of the flags that is given. */
+function refuse(spec: ClusterSpec, names: readonly (keyof ClusterSpec)[], why: string): void {
+  const given = names.find((name) => spec[name] !== undefined);
+  if (given === undefined) return;
+  const flag = given === "fanOut" ? "fan-out" : given;
+  throw new UsageError(`--${flag} ${why}, or leave it out`);
+}

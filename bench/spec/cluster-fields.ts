@@ -1,0 +1,23 @@
+// The fields for a cluster in this process and for its requests. They mean the same as in an
+// experiment file, which can have more. plan/parse-clusters.ts turns them into clusters.
+
+import type { TakenSettings } from "./fields.ts";
+
+const LIST = { isList: true } as const;
+
+/** A command spreads these into the settings of its SpecFields. */
+export const CLUSTER_SETTINGS: TakenSettings = {
+  "cluster.nodes": { otherwise: "no cluster" },
+  keyspace: {},
+  consistency: {},
+  "consistency.level": LIST,
+  "consistency.r": LIST,
+  "consistency.w": LIST,
+};
+
+export const REQUEST_FIELDS = ["r", "w", "level", "fanOut", "repair"] as const;
+export const CLUSTER_FIELDS = ["nodes", "n", "conflicts"] as const;
+
+export type ClusterSpec = Readonly<
+  Partial<Record<(typeof REQUEST_FIELDS | typeof CLUSTER_FIELDS)[number], string>>
+>;
