@@ -27,11 +27,19 @@ export function cliAs(program: string, ...argv: string[]): Promise<Ended> {
   return heardCli(() => {}, argv, program);
 }
 
+/** The parts of the context that a test may replace; see test/support/fake-executor.ts. */
+type Replaced = Partial<Pick<CliContext, "executeTrial" | "clock">>;
+
+export function cliWith(replaced: Replaced, ...argv: string[]): Promise<Ended> {
+  return heardCli(() => {}, argv, "ringbench", replaced);
+}
+
 /** @param hear Gets all that was printed so far, each time that there is more. */
 export async function heardCli(
   hear: (said: Said) => void,
   argv: readonly string[],
   program = "ringbench",
+  { executeTrial, clock = systemClock }: Replaced = {},
 ): Promise<Ended> {
   const said = { out: "", err: "" };
   const print = (where: keyof Said) => (text: string) => {
@@ -41,8 +49,9 @@ export async function heardCli(
   const write = print("err");
   const context: CliContext = {
     program,
-    clock: systemClock,
+    clock,
     timer: systemTimer,
+    executeTrial,
     argv,
     colour: false,
     stderr: { write },

@@ -1,0 +1,82 @@
+// Tests of commands rely on the executors of test/support/fake-executor.ts behaving as the real one.
+
+import fs from "node:fs";
+import path from "node:path";
+import { expect, test } from "vitest";
+import { SILENT } from "../../../bench/measure/progress.ts";
+import { systemTimer } from "../../../bench/measure/timer.ts";
+import type { PlannedRun, PlannedStart } from "../../../bench/plan/planned-run.ts";
+import type { StoreAccount } from "../../../bench/run/execute-run.ts";
+import type { ExecuteTrial } from "../../../bench/run/execute-trial.ts";
+import { createExecutor } from "../../../bench/run/executor.ts";
+import { systemClock } from "../../../engines/storage/machine.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { createFakeExecutor, executeInProcess } from "../../support/fake-executor.ts";
+import { newDir } from "../cli/new-dir.ts";
+import { clusterOf, runOf } from "./runs.ts";
+
+const { cluster: _, ...ENGINE_RUN } = runOf(clusterOf(1, 1), { target: "engine", engine: "lsm" });
+const RUN: PlannedRun = {
+  ...ENGINE_RUN,
+  workload: { ...ENGINE_RUN.workload, name: "workloada", warmupOperations: 100 },
+};
+
+/** @param executeTrial undefined for the real executor */
+async function execute(
+  executeTrial: ExecuteTrial | undefined,
+  trial: PlannedStart,
+  signal = new AbortController().signal,
+) {
+  const phases: string[] = [];
+  const accounts: StoreAccount[] = [];
+  const progress = { ...SILENT, begin: (label: string) => void phases.push(label) };
+  const context = { clock: systemClock, timer: systemTimer, warn() {}, executeTrial };
+  const executor = createExecutor(context, { dataParent: newDir() });
+  const onKept = (account: StoreAccount) => void accounts.push(account);
+  const rows: Row[] = [];
+  for await (const row of executor(trial, { signal, progress, onKept })) rows.push(row);
+  return { rows, phases, accounts };
+}
+
+/** These fields hold what the engine says about itself, or depend on how long the run took. */
+const OF_THE_ENGINE = ["samples", "samplingMs", "events", "logMapped", "steady", "unsteady"];
+
+test("both executors give the fields, phases and operations of a real trial", async () => {
+  const describeTrial = async (executeTrial: ExecuteTrial | undefined) => {
+    const { rows, phases } = await execute(executeTrial, { runs: [RUN] });
+    return rows.map((row) => ({
+      phases,
+      fields: Object.keys(row).filter((field) => !OF_THE_ENGINE.includes(field)),
+      operations: row.perOperation.map((each) => [each.operation, Object.keys(each)]),
+      counts: [row.operations, row.warmup.operations, row.dataBytes],
+    }));
+  };
+  const real = await describeTrial(undefined);
+  expect(real).toHaveLength(1);
+  expect(await describeTrial(createFakeExecutor().executeTrial)).toEqual(real);
+  expect(await describeTrial(executeInProcess)).toEqual(real);
+});
+
+test("a fake sample has the given speed and latency, an account and a folder", async () => {
+  const fake = createFakeExecutor({ opsPerSec: () => 500, latencyNs: () => 1000 });
+  const dir = path.join(newDir(), "store");
+  const timed = { operations: 0, warmupOperations: 0, seconds: 2, warmupSeconds: 1 };
+  const runs = [{ ...RUN, workload: { ...RUN.workload, ...timed } }];
+  const trial = { runs, isSample: true, kept: { dir } };
+  const { rows, accounts } = await execute(fake.executeTrial, trial);
+  expect(rows).toMatchObject([{ opsPerSec: 500, operations: 1000, latencyNs: { p99: 1000 } }]);
+  expect(accounts).toMatchObject([{ inserted: 0, deleted: 0 }]);
+  expect(fs.readdirSync(dir)).not.toEqual([]);
+  expect(fake.trials).toEqual([trial]);
+  expect(fake.clock.now()).toBe(2e9);
+});
+
+test("an abort ends a fake trial with a partial row, and a planted error rejects it", async () => {
+  const abort = new AbortController();
+  const aborting = createFakeExecutor({ onRun: () => abort.abort() });
+  const { rows } = await execute(aborting.executeTrial, { runs: [RUN, RUN] }, abort.signal);
+  expect(rows).toMatchObject([{ partial: true, operations: 1000 }]);
+
+  const failing = createFakeExecutor({ onRun: () => Promise.reject(new Error("planted")) });
+  await expect(execute(failing.executeTrial, { runs: [RUN] })).rejects.toThrow("planted");
+});
