@@ -1,6 +1,11 @@
 // Prints a plan: the number of runs, the differences between them, and the estimated time.
 
-import { formatCommand, formatCount, formatDuration } from "../../reports/text/format.ts";
+import {
+  formatCommand,
+  formatCount,
+  formatDuration,
+  formatRoughly,
+} from "../../reports/text/format.ts";
 import { oneLine } from "../../reports/text/plain-text.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import { mixWarnings } from "./mix-warnings.ts";
@@ -52,7 +57,7 @@ export function planSummary(
   const isEach = runs.length === settings * repeats;
   const times = `${isEach ? "each" : "up to"} ${formatCount(repeats)} times, interleaved`;
   const done = runs.length - left.length;
-  const estimate = formatDuration(leftMs);
+  const estimate = formatRoughly(leftMs);
   return [
     `${counted(runs.length, "run")}: ${counted(settings, "setting")}, ` +
       `${repeats === 1 ? "each once" : times}${left.length === 0 ? "" : `; about ${estimate}`}`,

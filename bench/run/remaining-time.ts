@@ -1,41 +1,73 @@
-// Estimates the time until the end of a benchmark. Work is counted in the milliseconds that the
-// plan expected of it, and the pace is the real time that one such millisecond has taken so far.
+// Estimates the time until the end of a benchmark, or of other work. The work that is left takes as
+// long as the work so far did, and the estimate follows a change of that time gradually.
 
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Emit } from "./events.ts";
+import type { BenchEvent } from "./events.ts";
 
 /** The plan counts like so much work at the expected pace, so that the first moments weigh little. */
 const PRIOR_SHARE = 0.1;
 const PRIOR_MS_MAX = 10_000;
-/** A correction takes about so long to reach the estimate, which therefore never jumps. */
-const SMOOTHING_MS = 5000;
+/** Without a plan, the first estimate waits for this share of the work, or for this time. */
+const SAMPLE_SHARE = 0.02;
+const SAMPLE_MS = 10_000;
+/** A correction takes about so long to reach the estimate. */
+const SMOOTHING_MS = 3000;
+/** The largest factor by which one estimate corrects the previous one. */
+const STEP_MAX = 1.5;
 const EMIT_EVERY_MS = 1000;
+/** Work that is overdue still takes some time. */
+const REMAINING_MS_MIN = 1000;
 
+type EmitEstimate = (event: Extract<BenchEvent, { type: "estimate" }>) => void;
+
+/** Emits at most one estimate a second. */
 export class RemainingTime {
   readonly #clock: Clock;
-  readonly #emit: Emit;
-  readonly #startMs: number;
+  readonly #emit: EmitEstimate;
+  readonly #startNs: number;
+  #firstShare: number | undefined;
   #last: { readonly atMs: number; readonly remainingMs: number } | undefined;
 
-  constructor(clock: Clock, emit: Emit) {
+  constructor(clock: Clock, emit: EmitEstimate) {
     this.#clock = clock;
     this.#emit = emit;
-    this.#startMs = clock.now() / 1e6;
+    this.#startNs = clock.now();
   }
 
-  /** Emits an estimate, unless the last one is less than a second old. */
+  /** For work with a plan. Work is counted in the milliseconds that the plan expected of it. */
   update(doneWorkMs: number, leftWorkMs: number): void {
-    const atMs = this.#clock.now() / 1e6;
-    const last = this.#last;
-    if (last !== undefined && atMs - last.atMs < EMIT_EVERY_MS) return;
     const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_SHARE * (doneWorkMs + leftWorkMs));
-    if (!(priorMs > 0 && Number.isFinite(leftWorkMs))) return;
-    const pace = (atMs - this.#startMs + priorMs) / (doneWorkMs + priorMs);
-    let remainingMs = leftWorkMs * pace;
+    const pace = (this.#elapsedMs + priorMs) / (doneWorkMs + priorMs);
+    this.#approach(leftWorkMs * pace);
+  }
+
+  /** For work without a plan. The first call gives the share, 0 to 1, that was done at the start. */
+  updateShare(share: number): void {
+    this.#firstShare ??= share;
+    const done = share - this.#firstShare;
+    const elapsedMs = this.#elapsedMs;
+    if (elapsedMs < (done < SAMPLE_SHARE ? SAMPLE_MS : EMIT_EVERY_MS)) return;
+    this.#approach((elapsedMs * (1 - share)) / done);
+  }
+
+  get #elapsedMs(): number {
+    return (this.#clock.now() - this.#startNs) / 1e6;
+  }
+
+  #approach(targetMs: number): void {
+    const atMs = this.#elapsedMs;
+    const last = this.#last;
+    if (!Number.isFinite(targetMs)) return;
+    let remainingMs = Math.max(REMAINING_MS_MIN, targetMs);
     if (last !== undefined) {
       const sinceMs = atMs - last.atMs;
-      const countedDownMs = Math.max(0, last.remainingMs - sinceMs);
-      remainingMs += (countedDownMs - remainingMs) * Math.exp(-sinceMs / SMOOTHING_MS);
+      if (sinceMs < EMIT_EVERY_MS) return;
+      const countedDownMs = Math.max(REMAINING_MS_MIN, last.remainingMs - sinceMs);
+      const weight = 1 - Math.exp(-sinceMs / SMOOTHING_MS);
+      remainingMs = countedDownMs * (remainingMs / countedDownMs) ** weight;
+      // After a long silence, any value between the last one and its countdown is no jump.
+      remainingMs = Math.min(remainingMs, last.remainingMs * STEP_MAX);
+      remainingMs = Math.max(remainingMs, countedDownMs / STEP_MAX);
     }
     this.#last = { atMs, remainingMs };
     this.#emit({ type: "estimate", remainingMs });

@@ -97,6 +97,16 @@ export function formatDuration(ms: number | undefined): string {
   return `${Math.floor(minutes / 60)}${THIN_SPACE}h ${minutes % 60}${THIN_SPACE}min`;
 }
 
+/** An estimate as `5 s`, `45 s`, `4 min`, `2.5 h`: in steps that match its precision, never zero. */
+export function formatRoughly(ms: number): string {
+  if (!Number.isFinite(ms)) return ABSENT;
+  const seconds = 5 * Math.max(1, Math.ceil(ms / 5000));
+  if (seconds <= 90) return `${seconds}${THIN_SPACE}s`;
+  const minutes = Math.round(seconds / 60);
+  if (minutes <= 90) return `${minutes}${THIN_SPACE}min`;
+  return `${(minutes / 60).toFixed(1)}${THIN_SPACE}h`;
+}
+
 /** `2026-01-31T12:00:00.000Z` -> `2026-01-31 12:00:00 UTC`; other texts are returned unchanged. */
 export function formatInstant(iso: string): string {
   const match = /^(\d{4}-\d\d-\d\d)T(\d\d:\d\d:\d\d)(?:\.\d+)?Z$/.exec(iso);

@@ -1,5 +1,6 @@
-// Shows events on standard error: a bar on a terminal, otherwise plain lines. `--watch` adds metrics
-// of the engine below the bar, or to the lines.
+// Shows the progress of every command on standard error: a bar on a terminal, otherwise plain lines.
+// Benchmarks send events, and other work shows a status. `--watch` adds metrics of the engine below
+// the bar, or to the lines.
 //
 // The terminal's modes are never changed (hidden cursor, alternate screen), so it stays usable
 // however the process ends.
@@ -7,14 +8,23 @@
 import { figuresText } from "../../../reports/analysis/computed.ts";
 import { isAllFailed } from "../../../reports/analysis/latencies.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { formatCount, formatNanoseconds, formatRate } from "../../../reports/text/format.ts";
+import {
+  formatCount,
+  formatNanoseconds,
+  formatRate,
+  formatRoughly,
+} from "../../../reports/text/format.ts";
 import type { Progress } from "../../measure/loop.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { BenchEvent } from "../../run/events.ts";
+import { RemainingTime } from "../../run/remaining-time.ts";
 import { type CliContext, terminalLine } from "../context.ts";
 import { watchLine, watchLines } from "./watch-lines.ts";
 
-const BAR_CELLS = 24;
+/** The lengths of the bar, of which the first that fits is used. */
+const BAR_CELLS = [24, 12];
+/** Where a label would be cut to less, the details behind it are left out first. */
+const LABEL_LENGTH_MIN = 24;
 /** The least time between two plain lines about progress. */
 const PLAIN_EVERY_NS = 10e9;
 /** Of concurrent phases, the bar shows one for at least this time. */
@@ -30,9 +40,19 @@ export interface DisplayOptions {
   readonly isQuiet?: boolean;
   /** Whether to show the metrics that `onState` receives. Default: false. */
   readonly isWatching?: boolean;
+  /** Whether the work may end before its share reaches 1. Default: false. */
+  readonly mayEndEarly?: boolean;
 }
 
 type Terminal = Pick<CliContext, "stderr" | "clock" | "colour" | "warn">;
+
+/** The parts of a line of progress, which are shortened separately on a narrow terminal. */
+interface Line {
+  readonly label: string;
+  /** The share that is done, 0 to 1; without it, there is no bar. */
+  readonly share?: number | undefined;
+  readonly details?: string;
+}
 
 export class ProgressDisplay {
   readonly #terminal: Terminal;
@@ -48,19 +68,22 @@ export class ProgressDisplay {
   #announcedEndMs: number | undefined;
   /** Lines on the terminal that will be overwritten; the cursor is behind or below them. */
   #drawn: readonly string[] = [];
-  #printedNs = 0;
+  #printedNs: number;
+  /** Whether the output of an engine has left the cursor behind text. */
+  #isLineOpen = false;
+  #status: { readonly estimator: RemainingTime; share: number } | undefined;
 
   constructor(terminal: Terminal, options: DisplayOptions = {}) {
     this.#terminal = terminal;
     this.#options = options;
     this.#hasBar = terminal.stderr.isTTY === true && options.isQuiet !== true;
+    this.#printedNs = terminal.clock.now();
   }
 
   readonly onEvent = (event: BenchEvent): void => {
-    const { stderr, warn } = this.#terminal;
-    if (event.type === "warning") this.print(() => warn(event.message));
+    if (event.type === "warning") this.warn(event.message);
     else if (event.type === "info") this.printLine(event.message);
-    else if (event.type === "output") this.print(() => stderr.write(event.text));
+    else if (event.type === "output") this.#printOutput(event.text);
     else if (event.type === "plan") this.#runs = event.runs;
     else if (this.#options.isQuiet) return;
     else if (event.type === "estimate") this.#updateEstimate(event.remainingMs);
@@ -78,13 +101,36 @@ export class ProgressDisplay {
     else this.printLine(`${label}: ${formatDone(progress)}, ${watchLine(state)}`);
   };
 
-  /** Lets `write` print permanent text above the progress. */
+  /**
+   * Shows the state of work that has no phases. A terminal shows each change, and plain output gets
+   * a line every ten seconds. Call `clear` at the end of the work.
+   *
+   * @param share the share that is done, 0 to 1, which adds a bar and an estimate. A smaller share
+   *   than the last begins a new estimate.
+   */
+  showStatus(text: string, share?: number): void {
+    if (this.#options.isQuiet) return;
+    this.#estimateFromShare(share);
+    if (this.#hasBar) {
+      const line = this.#fit({ label: terminalLine(text), share });
+      if (line !== this.#drawn[0]) this.#draw([line]);
+    } else if (this.#terminal.clock.now() - this.#printedNs >= PLAIN_EVERY_NS) {
+      this.#printedNs = this.#terminal.clock.now();
+      const done = share === undefined ? "" : `, ${formatShare(share)}`;
+      this.printLine(`${text}${done}${this.#formatRemaining()}`);
+    }
+  }
+
+  /** Prints a warning above the progress. */
+  readonly warn = (message: string): void => this.print(() => this.#terminal.warn(message));
+
+  /** Lets `write` print permanent lines above the progress. */
   print(write: () => void): void {
     const drawn = this.#drawn;
     this.clear();
+    this.#closeLine();
     write();
-    // The bar is redrawn every 100 ms anyway, but a block only once a second.
-    if (drawn.length > 1) this.#draw(drawn);
+    if (drawn.length > 0) this.#draw(drawn);
   }
 
   printLine(text: string): void {
@@ -97,6 +143,35 @@ export class ProgressDisplay {
     this.#drawn = [];
   }
 
+  #printOutput(text: string): void {
+    const drawn = this.#drawn;
+    this.clear();
+    this.#terminal.stderr.write(text);
+    if (text !== "") this.#isLineOpen = !text.endsWith("\n");
+    if (drawn.length > 0 && !this.#isLineOpen) this.#draw(drawn);
+  }
+
+  /** Ends a line that an engine has begun, so that progress neither erases nor continues it. */
+  #closeLine(): void {
+    if (this.#isLineOpen) this.#terminal.stderr.write("\n");
+    this.#isLineOpen = false;
+  }
+
+  #estimateFromShare(share: number | undefined): void {
+    if (share === undefined || share < (this.#status?.share ?? 0)) {
+      this.#status = this.#remainingMs = undefined;
+    }
+    if (share === undefined) return;
+    this.#status ??= {
+      share,
+      estimator: new RemainingTime(this.#terminal.clock, (event) => {
+        this.#remainingMs = event.remainingMs;
+      }),
+    };
+    this.#status.share = share;
+    this.#status.estimator.updateShare(share);
+  }
+
   #start(phase: number, name: string, isMeasured: boolean): void {
     if (isMeasured) this.#startedRuns++;
     const runs = this.#runs ?? 0;
@@ -105,8 +180,8 @@ export class ProgressDisplay {
     this.#labels.set(phase, label);
     this.#printedNs = this.#terminal.clock.now();
     this.#shown = { phase, sinceNs: this.#printedNs };
-    if (this.#hasBar) this.#draw([`${label} ...${this.#formatRemaining()}`]);
-    else this.#terminal.stderr.write(`${label} ...\n`);
+    if (this.#hasBar) this.#draw([this.#fit({ label, details: "..." })]);
+    else this.printLine(`${label} ...`);
   }
 
   #update(phase: number, progress: Progress): void {
@@ -124,15 +199,16 @@ export class ProgressDisplay {
     } else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_EVERY_NS) {
       this.#printedNs = nowNs;
       const state = `${formatDone(progress)}, ${formatSpeed(progress)}`;
-      this.#terminal.stderr.write(`${label}: ${state}${this.#formatRemaining()}\n`);
+      this.printLine(`${label}: ${state}${this.#formatRemaining()}`);
     }
   }
 
   #end(phase: number, row: Row | undefined): void {
     const label = this.#labels.get(phase);
     this.#labels.delete(phase);
-    this.clear();
-    if (row !== undefined) this.#terminal.stderr.write(`${label}: ${this.#summarize(row)}\n`);
+    if (phase === this.#shown.phase) this.clear();
+    if (row === undefined) return;
+    this.print(() => this.#terminal.stderr.write(`${label}: ${this.#summarize(row)}\n`));
   }
 
   #updateEstimate(remainingMs: number): void {
@@ -148,8 +224,8 @@ export class ProgressDisplay {
   }
 
   #summarize(row: Row): string {
-    if (row.figures !== undefined) return figuresText(row);
-    if (row.invalid) return this.#red(row.failure!);
+    if (row.figures !== undefined) return terminalLine(figuresText(row));
+    if (row.invalid) return this.#red(terminalLine(row.failure!));
     if (isAllFailed(row)) return this.#red(`all ${formatCount(row.operations)} operations failed`);
     const latency =
       row.latencyNs === undefined ? "" : `, p99 ${formatNanoseconds(row.latencyNs.p99)}`;
@@ -160,12 +236,17 @@ export class ProgressDisplay {
   /** Draws a bar with the cursor behind it, or a block with the cursor below it. */
   #draw(lines: readonly string[]): void {
     const { stderr } = this.#terminal;
-    const width = (stderr.columns ?? 80) - 1;
     // Lines that have scrolled away cannot be overwritten.
-    const height = Math.max(1, (stderr.rows ?? 24) - 1);
-    const cut = lines.slice(0, height).map((line) => terminalLine(line).slice(0, width));
+    const height = Math.max(1, (stderr.rows || 24) - 1);
+    const cut = lines.slice(0, height).map((line) => terminalLine(line).slice(0, this.#width));
+    this.#closeLine();
     stderr.write(this.#eraseSequence() + (cut.length === 1 ? cut[0]! : `${cut.join("\n")}\n`));
     this.#drawn = cut;
+  }
+
+  /** The last column stays free. A terminal whose size was never set reports 0 columns. */
+  get #width(): number {
+    return (this.#terminal.stderr.columns || 80) - 1;
   }
 
   #eraseSequence(): string {
@@ -174,14 +255,30 @@ export class ProgressDisplay {
   }
 
   #formatBar(label: string, progress: Progress): string {
-    const full = Math.round(BAR_CELLS * Math.min(1, progress.finished / progress.total));
-    const bar = progress.total > 0 ? `[${"#".repeat(full).padEnd(BAR_CELLS, ".")}] ` : "";
-    return `${label} ${bar}${formatDone(progress)} ${formatSpeed(progress)}${this.#formatRemaining()}`;
+    const { finished, total } = progress;
+    const speed = formatSpeed(progress);
+    if (total > 0) return this.#fit({ label, share: finished / total, details: speed });
+    return this.#fit({ label, details: `${formatCount(finished)} ${speed}` });
+  }
+
+  /** Shortens the bar, the label and the details, in this order, but never the estimate. */
+  #fit({ label, share, details }: Line): string {
+    const done = share === undefined ? "" : ` ${formatShare(share)}`;
+    const short = `${done}${this.#formatRemaining()}`;
+    const long = details === undefined ? short : `${done} ${details}${this.#formatRemaining()}`;
+    const bars = share === undefined ? [] : BAR_CELLS.map((cells) => formatCells(share, cells));
+    const withBar = bars.map((bar) => `${label} ${bar}${long}`);
+    const fitting = withBar.find((line) => line.length <= this.#width);
+    if (fitting !== undefined) return fitting;
+    const hasSpace = this.#width - long.length >= Math.min(label.length, LABEL_LENGTH_MIN);
+    const end = hasSpace ? long : short;
+    return `${shorten(label, this.#width - end.length)}${end}`;
   }
 
   #formatRemaining(): string {
-    const ms = this.#remainingMs;
-    return ms === undefined ? "" : `, about ${formatRoughly(ms)} left`;
+    if (this.#remainingMs === undefined) return "";
+    const bound = this.#options.mayEndEarly ? "up to" : "about";
+    return `, ${bound} ${formatRoughly(this.#remainingMs)} left`;
   }
 
   #red(text: string): string {
@@ -189,12 +286,21 @@ export class ProgressDisplay {
   }
 }
 
-/** Rounds an estimate up to a step that matches its precision, and never to zero. */
-export function formatRoughly(ms: number): string {
-  const seconds = 5 * Math.max(1, Math.ceil(ms / 5000));
-  if (seconds <= 90) return `${seconds} s`;
-  const minutes = Math.round(seconds / 60);
-  return minutes <= 90 ? `${minutes} min` : `${(minutes / 60).toFixed(1)} h`;
+/** Cuts out the middle, since labels differ at both ends: in the engine and in the settings. */
+function shorten(label: string, length: number): string {
+  if (label.length <= length) return label;
+  const kept = length - "...".length;
+  if (kept < 2) return label.slice(0, Math.max(0, length));
+  const tail = Math.floor(kept / 3);
+  return `${label.slice(0, kept - tail)}...${label.slice(label.length - tail)}`;
+}
+
+function formatCells(share: number, cells: number): string {
+  return `[${"#".repeat(Math.round(cells * Math.min(1, share))).padEnd(cells, ".")}]`;
+}
+
+function formatShare(share: number): string {
+  return `${Math.floor(100 * Math.min(1, share))} %`;
 }
 
 function formatSpeed({ opsPerSec, more }: Progress): string {
@@ -202,5 +308,5 @@ function formatSpeed({ opsPerSec, more }: Progress): string {
 }
 
 function formatDone({ finished, total }: Progress): string {
-  return total > 0 ? `${Math.floor(100 * Math.min(1, finished / total))} %` : formatCount(finished);
+  return total > 0 ? formatShare(finished / total) : formatCount(finished);
 }
