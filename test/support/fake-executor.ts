@@ -19,7 +19,7 @@ import { closeStore, openStore } from "../../bench/run/kept-stores.ts";
 import { Slicer } from "../../bench/run/worker/slicer.ts";
 import { loadMeasured } from "../../bench/stores/measured-engine.ts";
 import { rowNames } from "../../bench/targets/row-names.ts";
-import { type RunTarget, stayingOpen, withSettings } from "../../bench/targets/run-target.ts";
+import { type RunTarget, withSettings } from "../../bench/targets/run-target.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -132,7 +132,9 @@ async function createTarget(
     timer: { ...systemTimer, reference: undefined },
     judged: undefined,
     isLeft,
-    ...stayingOpen(store),
+    // The load of an engine gives the size of its data. That of a cluster would only wait.
+    fill: async (load) => (run.target === "engine" ? load(store) : undefined),
+    open: async () => store,
     shut: async () => dir,
     close: () => store.close(),
     injectFaults: () => {},
