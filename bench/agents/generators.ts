@@ -16,8 +16,8 @@ import {
   workerEnvironment,
   workerExecArgv,
 } from "../../engines/threads/worker-entry.ts";
-import type { Progress } from "../measure/loop.ts";
 import type { RunOptions } from "../measure/phase.ts";
+import type { Progress } from "../measure/progress.ts";
 import { hasOwnParts, type Measured, type SharedWorkload } from "../measure/shared-workload.ts";
 import { type LoadPart, PartRunner, partsOf } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";

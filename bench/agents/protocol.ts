@@ -6,7 +6,7 @@
 // After `done` the runner may prepare the next load on the same stream. `failed` answers anything.
 
 import { z } from "zod";
-import type { Progress } from "../measure/loop.ts";
+import type { Progress } from "../measure/progress.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { StoreUse } from "../stores/served/served-store.ts";
 import type { LoadPart } from "./load-part.ts";

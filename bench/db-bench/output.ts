@@ -1,7 +1,7 @@
 // Parses the output of db_bench: reports on standard output, and progress on standard error.
 
 import type { Interval, Latency } from "../../reports/model/result.ts";
-import type { Progress } from "../measure/loop.ts";
+import type { Progress } from "../measure/progress.ts";
 
 export interface NativeReport {
   readonly name: string;

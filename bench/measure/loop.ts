@@ -36,20 +36,6 @@ export interface OperationLoop {
   readonly outstanding: number;
 }
 
-/** The progress of a phase. */
-export interface Progress {
-  readonly finished: number;
-  /** Those of them that succeeded, which rates are of; the default is all. */
-  readonly succeeded?: number;
-  /** Total number of operations; 0 when only time ends the phase. */
-  readonly total: number;
-  readonly elapsedNs: number;
-  /** Rate since the last report. */
-  readonly opsPerSec: number;
-  /** Figures that only some loads have, as text. */
-  readonly more?: string;
-}
-
 /** Divides operations among clients as equally as possible; the first ones get the remainder. */
 export function shareOut(operations: number, clients: number): number[] {
   const each = Math.floor(operations / clients);

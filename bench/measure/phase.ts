@@ -20,9 +20,10 @@ import {
 import { SparseClock } from "./clock.ts";
 import { ClosedLoop } from "./closed-loop.ts";
 import { judgeLateness } from "./lateness.ts";
-import { type OperationLoop, type Progress, quotasOf, shareOut } from "./loop.ts";
+import { type OperationLoop, quotasOf, shareOut } from "./loop.ts";
 import { dispatchOf, type Offer } from "./offer.ts";
 import { OpenLoop } from "./open-loop.ts";
+import type { Progress } from "./progress.ts";
 import { Recorder, type Recording } from "./recorder.ts";
 import type { Dispatch } from "./schedule.ts";
 import type { OperationStatus } from "./series.ts";

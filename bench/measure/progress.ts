@@ -1,7 +1,20 @@
 // The progress of a measurement, as it is reported to whoever shows it.
 
 import type { Row } from "../../reports/model/result.ts";
-import type { Progress } from "./loop.ts";
+
+/** The progress of a phase. */
+export interface Progress {
+  readonly finished: number;
+  /** Those of them that succeeded, which rates are of; the default is all. */
+  readonly succeeded?: number;
+  /** Total number of operations; 0 when only time ends the phase. */
+  readonly total: number;
+  readonly elapsedNs: number;
+  /** Rate since the last report. */
+  readonly opsPerSec: number;
+  /** Figures that only some loads have, as text. */
+  readonly more?: string;
+}
 
 /** Receives the progress of runs. */
 export interface RunProgress {

@@ -10,8 +10,8 @@ import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { CostMeter, type Costs, type ProcessAccounts } from "./costs.ts";
-import type { Progress } from "./loop.ts";
 import { ProcessCosts } from "./process-costs.ts";
+import type { Progress } from "./progress.ts";
 import type { OtherMeasured, WatchedEvent } from "./store.ts";
 import { EventLog, type OpenEvent, SampleSeries, type Spent } from "./watch-series.ts";
 

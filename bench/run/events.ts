@@ -2,7 +2,7 @@
 // them, and `onEvent` of the library receives the same ones.
 
 import type { Row } from "../../reports/model/result.ts";
-import type { Progress } from "../measure/loop.ts";
+import type { Progress } from "../measure/progress.ts";
 
 /** Later releases may add types of events, and fields. The wording of messages may change. */
 export type BenchEvent =

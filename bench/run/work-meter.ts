@@ -1,7 +1,6 @@
 // Tracks how much of the planned work is done, for the estimate of the remaining time.
 
-import type { Progress } from "../measure/loop.ts";
-import type { RunProgress } from "../measure/progress.ts";
+import type { Progress, RunProgress } from "../measure/progress.ts";
 import { type EstimatedRun, estimateMs, estimatePhases, type RateOf } from "./estimate.ts";
 import type { RemainingTime } from "./remaining-time.ts";
 

@@ -121,7 +121,9 @@ export async function engineAbilities(
         absent.push({ engine: name, reason: error.message, isAbsent: true });
         continue;
       }
-      const wrong = new ExperimentError([{ position: positionOf(), message: error.message }]);
+      const nearest = error.code === "ENGINE_UNKNOWN" ? knownNames(name, engineNames()) : "";
+      const message = error.message + (nearest.startsWith("the nearest") ? `; ${nearest}` : "");
+      const wrong = new ExperimentError([{ position: positionOf(), message }]);
       throw new UsageError(wrong.describe(file));
     }
   }

@@ -3,8 +3,7 @@
 
 import type { Row } from "../../../reports/model/result.ts";
 import { formatCount, formatRate } from "../../../reports/text/format.ts";
-import type { Progress } from "../../measure/loop.ts";
-import type { RunProgress } from "../../measure/progress.ts";
+import type { Progress, RunProgress } from "../../measure/progress.ts";
 import type { ProgressLines } from "./progress.ts";
 
 /** Progress arrives every 100 ms, so a line may be up to half of that early. */

@@ -14,7 +14,7 @@ import {
   formatRate,
   formatRoughly,
 } from "../../../reports/text/format.ts";
-import type { Progress } from "../../measure/loop.ts";
+import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import { RemainingTime } from "../../run/remaining-time.ts";

@@ -14,8 +14,7 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../../../reports/text/format.ts";
-import type { Progress } from "../../measure/loop.ts";
-import type { RunProgress } from "../../measure/progress.ts";
+import type { Progress, RunProgress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import { type ProgressStream, terminalLine } from "../context.ts";
 import { watchLine, watchLines } from "./watch-lines.ts";

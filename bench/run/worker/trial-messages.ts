@@ -2,7 +2,7 @@
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { Progress } from "../../measure/loop.ts";
+import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { PlannedStart } from "../../plan/planned-run.ts";
 import type { RunObserver, StoreAccount } from "../execute-run.ts";

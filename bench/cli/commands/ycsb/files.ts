@@ -7,7 +7,7 @@ import { Histogram } from "../../../../reports/hdr/histogram.ts";
 import { formatLogHeader, formatLogInterval } from "../../../../reports/hdr/interval-log.ts";
 import type { Interval, Row } from "../../../../reports/model/result.ts";
 import type { ClientProperties } from "../../../../workloads/ycsb/core-settings.ts";
-import type { Progress } from "../../../measure/loop.ts";
+import type { Progress } from "../../../measure/progress.ts";
 import type { OperationStatus } from "../../../measure/series.ts";
 
 /** Names what tells a run from others as YCSB's text would, which has no such lines. */
