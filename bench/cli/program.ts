@@ -308,7 +308,7 @@ const COMMON: Readonly<Record<string, readonly string[]>> = {
   "gate ab": ["--base", "--head", "--runs", "--build", "--metrics", "--summary", "--json"],
   quorum: [
     ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
-    ...["--survive", "--durable", "--predict", "--save", "--out", "--json"],
+    ...["--survive", "--durable", "--predict", "--dry-run", "--save", "--out", "--json"],
   ],
   run: [
     ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--agents"],

@@ -147,3 +147,11 @@ export function formatNames(names: readonly string[]): string {
   const parts = more > 1 ? [...names.slice(0, NAMES_MAX), `${formatCount(more)} more`] : names;
   return parts.length < 2 ? parts.join("") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}`;
 }
+
+/** Rounds a share, but shows 0 or 100 only for exactly these values. */
+export function formatPercent(fraction: number): string {
+  const text = (100 * fraction).toFixed(2);
+  if (fraction > 0 && text === "0.00") return "<0.01 %";
+  if (fraction < 1 && text === "100.00") return ">99.99 %";
+  return `${text.replace(/\.00$/, "")} %`;
+}

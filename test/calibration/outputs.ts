@@ -1,10 +1,10 @@
 // Asks each output of ringbench what it says about one result, and puts the answers into one form.
 
-import { runAdvice } from "../../bench/cli/commands/quorum/run-advice.ts";
 import { choiceOf } from "../../bench/methods/choose/choice.ts";
 import { cellsOf } from "../../bench/methods/claims/cells.ts";
 import { judgeClaims } from "../../bench/methods/claims/judge.ts";
 import { findAgreement } from "../../bench/methods/claims/repeated.ts";
+import { runAdvice } from "../../bench/methods/quorum/run-advice.ts";
 import type { PlannedRun } from "../../bench/plan/planned-run.ts";
 import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
 import { setVerdict } from "../../reports/analysis/verdict.ts";

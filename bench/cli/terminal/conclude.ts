@@ -24,6 +24,7 @@ import {
   alignCells,
   formatCount,
   formatNanoseconds,
+  formatPercent,
   formatRate,
 } from "../../../reports/text/format.ts";
 import { judgements } from "../../../reports/text/judgements.ts";
@@ -225,7 +226,7 @@ function goneOf(rows: readonly Row[]): number {
 function staleText(rows: readonly Row[]): string {
   const reads = rows.reduce((sum, { staleness }) => sum + (staleness?.reads ?? 0), 0);
   const stale = rows.reduce((sum, { staleness }) => sum + (staleness?.staleReads ?? 0), 0);
-  return reads === 0 ? "" : percent(stale / reads);
+  return reads === 0 ? "" : formatPercent(stale / reads);
 }
 
 /** Latency by the clock of the row; undefined without latencies or when all operations failed. */
@@ -255,12 +256,4 @@ function latencyCells({ rows }: Group): string[] {
     return formatNanoseconds(spread(rows.map((row) => latencyOf(row)?.[name]))?.median);
   });
   return [...latencies, formatCount(rows.reduce((sum, row) => sum + row.errors, 0))];
-}
-
-/** Rounds a share, but shows 0 or 100 only for exactly these values. */
-export function percent(fraction: number): string {
-  const text = (100 * fraction).toFixed(2);
-  if (fraction > 0 && text === "0.00") return "<0.01 %";
-  if (fraction < 1 && text === "100.00") return ">99.99 %";
-  return `${text.replace(/\.00$/, "")} %`;
 }

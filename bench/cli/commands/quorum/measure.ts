@@ -8,6 +8,7 @@ import {
   formatCount,
   formatDuration,
   formatNanoseconds,
+  formatPercent,
   formatRate,
 } from "../../../../reports/text/format.ts";
 import type { RunProgress } from "../../../measure/progress.ts";
@@ -19,7 +20,6 @@ import { createRunExecutor } from "../../../run/executor.ts";
 import { runPlan } from "../../../run/run-plan.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
 import type { CliContext } from "../../context.ts";
-import { percent } from "../../terminal/conclude.ts";
 import { StatusLine } from "../../terminal/status-line.ts";
 
 interface MeasuredQuorums {
@@ -105,15 +105,16 @@ const COSTS: readonly Column[] = [
   { name: "p99", text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p99) },
   { name: "write p50", text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p50) },
   { name: "p99", text: ({ writeLatencyNs }) => formatNanoseconds(writeLatencyNs.p99) },
-  { name: "stale reads", text: ({ staleReadFraction }) => percent(staleReadFraction) },
+  { name: "stale reads", text: ({ staleReadFraction }) => formatPercent(staleReadFraction) },
 ];
 const PREDICTED: Column = {
   name: "predicted",
-  text: ({ predictedStaleFraction: fraction }) => (fraction === null ? "–" : percent(fraction)),
+  text: ({ predictedStaleFraction: fraction }) =>
+    fraction === null ? "–" : formatPercent(fraction),
 };
 const LOSSES: readonly Column[] = [
   { name: "lost", text: ({ lostUpdates }) => `${lostUpdates}` },
-  { name: "available", text: ({ availability }) => percent(availability) },
+  { name: "available", text: ({ availability }) => formatPercent(availability) },
 ];
 
 const AGE: Column = {
@@ -137,7 +138,7 @@ const LOSS: Column = {
     if (withLoss === undefined) return "–";
     const { staleReadFraction, staleForMs } = withLoss;
     const age = staleForMs === undefined ? "" : `, for ${formatDuration(staleForMs.p50)}`;
-    return `${percent(staleReadFraction)}${age}`;
+    return `${formatPercent(staleReadFraction)}${age}`;
   },
 };
 
@@ -161,7 +162,7 @@ function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
   ];
   const centres = Object.keys(first.centres ?? {}).map((dc) => ({
     name: `in ${dc}`,
-    text: (row: QuorumRow) => percent(row.centres![dc]!.staleReadFraction),
+    text: (row: QuorumRow) => formatPercent(row.centres![dc]!.staleReadFraction),
   }));
   const predicted = rows.some((row) => row.predictedStaleFraction !== null) ? [PREDICTED] : [];
   return [...levels, ...COSTS, ...predicted, ...centres, ...seen, PROMISED, ...LOSSES];

@@ -1,72 +1,31 @@
-// `ringbench quorum --predict`: predicts latency and staleness for N, R and W from a model.
+// `ringbench quorum --predict`: prints the prediction of the model as a table.
 
 import type { QuorumPrediction } from "../../../../reports/model/quorum.ts";
 import { alignCells, formatCount } from "../../../../reports/text/format.ts";
-import { modelOf } from "../../../spec/latency-model.ts";
-import { parseCount } from "../../../spec/numbers.ts";
-import {
-  DRAWS_MAX,
-  defaultSamples,
-  missesVersions,
-  type PredictionProgress,
-  type PredictionRow,
-  predict,
-  REPLICAS_MAX,
-} from "../../../staleness/prediction.ts";
+import { type PredictionState, predictQuorums, VERSIONS } from "../../../methods/quorum/predict.ts";
+import type { Spec } from "../../../spec/fields.ts";
+import { missesVersions, type PredictionRow } from "../../../staleness/prediction.ts";
 import type { CliContext } from "../../context.ts";
 import { StatusLine } from "../../terminal/status-line.ts";
+import type { QuorumFlags } from "./flags.ts";
 
-export interface PredictFlags {
-  readonly latency: string;
-  readonly n: string;
-  readonly samples?: string;
-  readonly seed: number;
-  readonly json?: true;
-}
-
-export function prediction(context: CliContext, flags: PredictFlags): string {
-  const replicas = parseCount("--n", flags.n, { min: 1, max: REPLICAS_MAX });
-  const samples =
-    flags.samples === undefined
-      ? defaultSamples(replicas)
-      : parseCount("--samples", flags.samples, {
-          min: 1000,
-          max: Math.floor(DRAWS_MAX / replicas),
-        });
-  const { seed } = flags;
-  const model = modelOf(flags.latency);
+export function printPrediction(context: CliContext, spec: Spec, flags: QuorumFlags): void {
   const status = new StatusLine(context);
-  let rows: ReturnType<typeof predict>;
+  let document: QuorumPrediction;
   try {
-    const onProgress = ({ samplesDrawn, rowsDone }: PredictionProgress) =>
-      status.show(() =>
-        samplesDrawn < samples
-          ? `${formatCount(samplesDrawn)} of ${formatCount(samples)} samples drawn`
-          : `${rowsDone} of ${replicas * replicas} rows predicted`,
-      );
-    rows = predict({ model, replicas, samples, seed, onProgress });
+    const onProgress = (state: PredictionState) => status.show(() => formatProgress(state));
+    document = predictQuorums(spec, { samples: flags.samples, onProgress });
   } finally {
     status.clear();
   }
-  const document: QuorumPrediction = {
-    schemaVersion: 1,
-    latency: flags.latency,
-    description: model.description,
-    seed,
-    samples,
-    rows: rows.map((row) => ({ ...row, withinVersions: withinVersions(row) })),
-  };
-  return flags.json === true ? `${JSON.stringify(document)}\n` : predictionText(document);
+  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : predictionText(document));
 }
 
-function withinVersions({ n, r, w }: PredictionRow): Record<string, number> {
-  return Object.fromEntries(VERSIONS.map((k) => [k, 1 - missesVersions(n, r, w, k)]));
+function formatProgress({ samplesDrawn, samples, rowsDone, rows }: PredictionState): string {
+  return samplesDrawn < samples
+    ? `${formatCount(samplesDrawn)} of ${formatCount(samples)} samples drawn`
+    : `${rowsDone} of ${rows} rows predicted`;
 }
-
-// The prediction as a table for the terminal, including the closed form
-
-/** Values of k for the columns "one of the last k versions". */
-const VERSIONS = [1, 2, 3, 10] as const;
 
 const HEAD = [
   ...["R", "W", "read p99.9", "write p99.9", "P(t=0)", "t for 99.9 %"],

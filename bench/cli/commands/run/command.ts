@@ -7,6 +7,7 @@ import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { timestampName } from "../../../measure/result.ts";
 import { type ExperimentOptions, prepareExperiment } from "../../../methods/experiment/method.ts";
+import { runAdvice } from "../../../methods/quorum/run-advice.ts";
 import { changedDefaults, withDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteRun } from "../../../run/execute-run.ts";
@@ -27,7 +28,6 @@ import { addFields, SAVE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 import { printResult } from "../../terminal/conclude.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { runAdvice } from "../quorum/run-advice.ts";
 import { commandAgain, isOfCommand } from "./command-again.ts";
 import {
   type EarlierResult,

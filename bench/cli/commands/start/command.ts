@@ -33,6 +33,7 @@ import {
   type SideBySideOptions,
 } from "../../../methods/choose/trials.ts";
 import { advise, quorumRows } from "../../../methods/quorum/advice.ts";
+import { listWarnings, ONE_RUN_NOTE } from "../../../methods/quorum/answer.ts";
 import { combinationsFor, makeRun } from "../../../plan/combinations.ts";
 import { type ExperimentRun, planRuns } from "../../../plan/plan.ts";
 import { factorsText } from "../../../plan/plan-text.ts";
@@ -65,7 +66,6 @@ import {
   progressOn,
   SIDE_BY_SIDE,
 } from "../choose/side-by-side-run.ts";
-import { listWarnings, ONE_RUN_NOTE } from "../quorum/answer.ts";
 import { measureQuorums, QUORUM_HINT, quorumText } from "../quorum/measure.ts";
 
 const FILE = presetFile("first-look");

@@ -9,28 +9,28 @@ import {
   describeRatio,
   describeRunsNeeded,
   EQUIVALENT,
-} from "../../../../reports/analysis/comparison-text.ts";
+} from "../../../reports/analysis/comparison-text.ts";
 import {
   comparisonSets,
   type Group,
   labelResults,
   spread,
   subjectsOf,
-} from "../../../../reports/analysis/groups.ts";
+} from "../../../reports/analysis/groups.ts";
 import {
   findMetric,
   formatMetric,
   type Metric,
   readSamples,
-} from "../../../../reports/analysis/metrics.ts";
-import { rank } from "../../../../reports/analysis/ranking.ts";
-import { findProblem } from "../../../../reports/analysis/validity.ts";
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
-import type { Result, Row } from "../../../../reports/model/result.ts";
-import { formatNames } from "../../../../reports/text/format.ts";
-import { listQuorumWarnings } from "../../../../reports/text/quorum-warnings.ts";
-import { advise, quorumRowOf, sumLatencies } from "../../../methods/quorum/advice.ts";
-import type { PlannedRun } from "../../../plan/planned-run.ts";
+} from "../../../reports/analysis/metrics.ts";
+import { rank } from "../../../reports/analysis/ranking.ts";
+import { findProblem } from "../../../reports/analysis/validity.ts";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import { formatNames } from "../../../reports/text/format.ts";
+import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { advise, quorumRowOf, sumLatencies } from "./advice.ts";
 
 interface Setting {
   readonly name: string;

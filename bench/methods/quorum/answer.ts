@@ -1,11 +1,18 @@
 // The answer of `quorum` in sentences: which setting to take, what it costs, what it promises and
 // what was merely seen, and which losses it survives.
 
-import { DEFAULT_MARGIN } from "../../../../reports/analysis/compare.ts";
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
-import type { Result, Row } from "../../../../reports/model/result.ts";
-import { formatDuration, formatNames, formatNanoseconds } from "../../../../reports/text/format.ts";
-import { listQuorumWarnings } from "../../../../reports/text/quorum-warnings.ts";
+import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import {
+  formatDuration,
+  formatNames,
+  formatNanoseconds,
+  formatPercent,
+} from "../../../reports/text/format.ts";
+import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { ByCentre, Losses, MeasuredCluster } from "../../stores/measured-cluster.ts";
 import {
   type Advice,
   adviseDurable,
@@ -18,11 +25,8 @@ import {
   type QuorumWishes,
   quorumRowOf,
   type Shortfall,
-} from "../../../methods/quorum/advice.ts";
-import { acceptsWrites, listDurableLevels } from "../../../methods/quorum/pairs.ts";
-import type { PlannedRun } from "../../../plan/planned-run.ts";
-import type { ByCentre, Losses, MeasuredCluster } from "../../../stores/measured-cluster.ts";
-import { percent } from "../../terminal/conclude.ts";
+} from "./advice.ts";
+import { acceptsWrites, listDurableLevels } from "./pairs.ts";
 
 export const ONE_RUN_NOTE = "Each setting was measured once, and one run does not show the noise.";
 
@@ -68,7 +72,8 @@ function wishTexts(wishes: QuorumWishes): string[] {
     ["p99 of reads", wishes.readP99Ns],
     ["p99 of writes", wishes.writeP99Ns],
   ] as const;
-  const stale = staleness === 0 ? "no stale reads" : `stale reads up to ${percent(staleness ?? 0)}`;
+  const stale =
+    staleness === 0 ? "no stale reads" : `stale reads up to ${formatPercent(staleness ?? 0)}`;
   const lost = lossText(surviveNodes, surviveCentres);
   return [
     ...limits.flatMap(([name, ns]) => {
@@ -180,7 +185,7 @@ function staleText({
   if (staleForMs === undefined) return "no read was stale";
   const { p50, max } = staleForMs;
   const age = `for ${formatDuration(p50)} at the median, ${formatDuration(max)} at most`;
-  return `${percent(staleReadFraction)} of the reads were stale (${age})`;
+  return `${formatPercent(staleReadFraction)} of the reads were stale (${age})`;
 }
 
 function cutOff(names: readonly string[] | undefined): string {
@@ -233,11 +238,11 @@ export function shortfallText(it: Shortfall, wishes: QuorumWishes): string {
     const { fraction, atMost, without } = it;
     const when = it.isPredicted ? " by the prediction" : cutOff(without);
     if (atMost === undefined) {
-      const wanted = staleness === 0 ? "" : `, above ${percent(staleness)}`;
-      return `${percent(fraction)} of the reads are stale${when}${wanted}`;
+      const wanted = staleness === 0 ? "" : `, above ${formatPercent(staleness)}`;
+      return `${formatPercent(fraction)} of the reads are stale${when}${wanted}`;
     }
     if (staleness === 0) return `reads may be stale${when}, though none was`;
-    return `up to ${percent(atMost)} of the reads may be stale${when}: more --operations tell`;
+    return `up to ${formatPercent(atMost)} of the reads may be stale${when}: more --operations tell`;
   }
   if (it.wish === "durable") {
     return `acknowledged writes can be lost with ${nameFatalLoss(it, wishes)}`;

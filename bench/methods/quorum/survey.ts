@@ -2,17 +2,20 @@
 //
 //  1. Each setting is measured while all nodes answer.
 //  2. If it promises no fresh reads, and was too fast for the distance between its replicas, it is
-//     measured again at a slower pace (answers/quorum-pacing.ts).
+//     measured again at a slower pace (pacing.ts).
 //  3. If it then seems fresh enough, it is measured once more with each loss that it has to
 //     survive: reads are stale where a node or a data centre is cut off.
 //  4. With a limit for stale reads, levels are tried along the edge of what is fresh enough
-//     (answers/quorum-pairs.ts); otherwise those that are common.
+//     (pairs.ts); otherwise those that are common.
 //  5. If the best pair can lose acknowledged writes in a loss, the cheapest that cannot are added.
 
-import { LEVELS, type Level } from "../../../../cluster/replication/consistency.ts";
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
-import type { Row } from "../../../../reports/model/result.ts";
-import { ROUND_TRIPS_MIN } from "../../../../reports/text/quorum-warnings.ts";
+import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { modelOf } from "../../spec/latency-model.ts";
+import { alwaysMeet, type ByCentre } from "../../stores/measured-cluster.ts";
 import {
   advise,
   isDurable,
@@ -20,8 +23,8 @@ import {
   type QuorumWishes,
   quorumRowOf,
   type Shortfall,
-} from "../../../methods/quorum/advice.ts";
-import { mergePacedRun, planPacedRun } from "../../../methods/quorum/pacing.ts";
+} from "./advice.ts";
+import { mergePacedRun, planPacedRun } from "./pacing.ts";
 import {
   alongTheEdge,
   levelsThatSurvive,
@@ -29,14 +32,12 @@ import {
   planLosses,
   type Quorum,
   whyImpossible,
-} from "../../../methods/quorum/pairs.ts";
-import type { PlannedRun } from "../../../plan/planned-run.ts";
-import { alwaysMeet, type ByCentre } from "../../../stores/measured-cluster.ts";
-import type { CliContext } from "../../context.ts";
-import { measureQuorums } from "./measure.ts";
+} from "./pairs.ts";
+import type { GivenLevels, Question } from "./questions.ts";
+import type { SweepOutcome } from "./sweep.ts";
 
 interface SurveyParts {
-  readonly context: CliContext;
+  readonly sweep: (runs: readonly PlannedRun[]) => Promise<SweepOutcome>;
   readonly signal: AbortSignal;
   readonly wishes: QuorumWishes;
   readonly runOf: (quorum: Quorum) => PlannedRun;
@@ -154,11 +155,11 @@ export class QuorumSurvey {
   }
 
   async #run(runs: readonly PlannedRun[]): Promise<Measured[]> {
-    const { context, signal } = this.#parts;
+    const { sweep, signal } = this.#parts;
     const placed = runs.map((run, index) => ({ ...run, index }));
     const isOver = this.failure !== undefined || signal.aborted;
     if (isOver || runs.length === 0) return placed.map((run) => ({ run, row: undefined }));
-    const { rows, failure } = await measureQuorums(context, placed, signal);
+    const { rows, failure } = await sweep(placed);
     this.failure = failure;
     return placed.map((run, i) => ({ run, row: rows[i] }));
   }
@@ -193,14 +194,81 @@ function mergeLoss(row: Row, loss: CompletedRun): Row {
   return { ...row, staleness: { ...row.staleness!, withLoss } };
 }
 
-/** Levels that the user gave, in order; absent for all. */
-export interface GivenLevels {
-  readonly reads?: readonly Level[] | undefined;
-  readonly writes?: readonly Level[] | undefined;
+/** Measures all settings that the answer to a question needs. */
+export async function surveyQuestion(survey: QuorumSurvey, question: Question): Promise<void> {
+  const {
+    cluster: { replicas },
+    levels,
+    wishes,
+  } = question;
+  if (levels !== undefined && wishes.staleness !== undefined) {
+    await surveyLevels(survey, replicas, wishes, levels);
+  } else {
+    await survey.measure((await planSurvey(question)).quorums);
+  }
+  if (levels !== undefined) await surveyDurableLevels(survey, replicas, wishes, levels);
+}
+
+export interface SurveyPlan {
+  /** The settings that are measured whatever the results are. */
+  readonly quorums: readonly Quorum[];
+  /** Why some levels are left out. */
+  readonly leftOut: readonly string[];
+  /** The runs that the results may add, in words. */
+  readonly further: readonly string[];
+}
+
+export async function planSurvey(question: Question): Promise<SurveyPlan> {
+  const {
+    values,
+    cluster: { replicas },
+    levels,
+    wishes,
+  } = question;
+  const further = describeFurtherRuns(question);
+  if (levels === undefined) return { quorums: listCounts(Number(values.n)), leftOut: [], further };
+  if (wishes.staleness === undefined) return { ...usualPairs(replicas, levels), further };
+  // The path along the edge is known up to the first pair whose freshness has to be measured.
+  const lasting = levelsThatSurvive(replicas, wishes);
+  const quorums: Quorum[] = [];
+  let isKnown = true;
+  await alongTheEdge(levels.reads ?? lasting, levels.writes ?? lasting, (quorum) => {
+    if (isKnown) quorums.push(quorum);
+    const isFresh = alwaysMeet(replicas, quorum);
+    isKnown &&= isFresh || wishes.staleness === 0;
+    return isFresh;
+  });
+  return { quorums, leftOut: [], further };
+}
+
+function describeFurtherRuns({ run, cluster, levels, wishes }: Question): string[] {
+  const hasLimit = wishes.staleness !== undefined;
+  const hasLoss = namesLoss(wishes);
+  const hasDistance = run.target === "sim" && cluster.wanMs + modelOf(cluster.latency).remoteMs > 0;
+  return [
+    levels !== undefined &&
+      hasLimit &&
+      "other pairs of levels, until the cheapest one that is fresh enough is found",
+    levels !== undefined &&
+      hasLoss &&
+      "the cheapest pairs that keep acknowledged writes in a loss, if the best one does not",
+    hasDistance &&
+      "a slower run of each setting that may read stale data and ends too soon for distant replicas",
+    run.target === "sim" &&
+      hasLimit &&
+      hasLoss &&
+      "a run with each loss, for each setting that seems fresh enough without promising it",
+  ].filter((text) => text !== false);
+}
+
+/** Every R and W, ordered by R and then W. */
+function listCounts(n: number): Quorum[] {
+  const counts = Array.from({ length: n }, (_, i) => ({ count: i + 1 }));
+  return counts.flatMap((read) => counts.map((write) => ({ read, write })));
 }
 
 /** Measures the pairs of levels that may meet the wishes at the lowest latency. */
-export async function surveyLevels(
+async function surveyLevels(
   survey: QuorumSurvey,
   replicas: ByCentre,
   wishes: QuorumWishes,
@@ -222,7 +290,7 @@ export async function surveyLevels(
 }
 
 /** Adds the cheapest pairs whose acknowledged writes survive the losses, if the best does not. */
-export async function surveyDurableLevels(
+async function surveyDurableLevels(
   survey: QuorumSurvey,
   replicas: ByCentre,
   required: QuorumWishes,
@@ -268,7 +336,7 @@ const MIXED: readonly Quorum[] = [
 ];
 
 /** Without a limit for stale reads: each level for both, and pairs that are common. */
-export function usualPairs(
+function usualPairs(
   replicas: ByCentre,
   { reads, writes }: GivenLevels,
 ): { readonly quorums: readonly Quorum[]; readonly leftOut: readonly string[] } {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { runAdvice } from "../../../../../bench/cli/commands/quorum/run-advice.ts";
-import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import type { Row } from "../../../../../reports/model/result.ts";
-import { makeResult, makeRow } from "../../../../reports/fixture.ts";
+import { runAdvice } from "../../../../bench/methods/quorum/run-advice.ts";
+import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
 
 interface Setting {
   /** The median latency of each run, in microseconds. */

@@ -1,8 +1,8 @@
 // How the answer of `quorum` says what a setting lacks: what was measured, beside what was wanted.
 
 import { expect, test } from "vitest";
-import { shortfallText } from "../../../../../bench/cli/commands/quorum/answer.ts";
-import type { QuorumWishes, Shortfall } from "../../../../../bench/methods/quorum/advice.ts";
+import type { QuorumWishes, Shortfall } from "../../../../bench/methods/quorum/advice.ts";
+import { shortfallText } from "../../../../bench/methods/quorum/answer.ts";
 
 /** With plain spaces instead of those that keep a figure and its unit in one line. */
 function plainText(shortfall: Shortfall, wishes: QuorumWishes): string {

@@ -1,0 +1,132 @@
+// The method of `quorum`: measures the cost and benefit of N, R and W.
+//
+//  1. The spec asks one question for each combination of its values (questions.ts).
+//  2. A survey measures each 1 <= R, W <= N, or pairs of levels (survey.ts). All runs of a question
+//     have the same seed.
+//  3. Each question is answered as soon as its survey has ended.
+//
+// A survey decides by its rows alone. After an interrupt it therefore asks for the same runs again,
+// and finds the finished ones in the journal.
+
+import { loadEngine } from "../../../engines/registry.ts";
+import { digestOf } from "../../../reports/model/digest.ts";
+import type { QuorumDocument } from "../../../reports/model/quorum.ts";
+import { SIMULATED } from "../../plan/fit.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { Benchmark, Session } from "../../run/benchmark.ts";
+import { checkResumableFolder } from "../../run/resume.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import type { Spec } from "../../spec/fields.ts";
+import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
+import { checkDataFolder } from "../../system/folders.ts";
+import { readInput } from "../../system/input-file.ts";
+import { UsageError } from "../../system/usage.ts";
+import { documentOf } from "./document.ts";
+import { type Answered, answeredOf, nameOf } from "./findings.ts";
+import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
+import { type Question, questionsOf } from "./questions.ts";
+import { reportOf } from "./result.ts";
+import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
+import { QuorumSurvey, surveyQuestion } from "./survey.ts";
+import { measureSweep } from "./sweep.ts";
+
+export interface QuorumOptions {
+  /** The parent of the temporary folders for data. Default: `results`. */
+  readonly dir?: string | undefined;
+  /** Receives the answer to each question before the next one is measured. */
+  readonly onAnswer?: ((answered: Answered) => void) | undefined;
+}
+
+export interface QuorumDetails {
+  /** What `--json` prints. */
+  readonly document: QuorumDocument;
+  /** One for each question that was begun; never empty. */
+  readonly answers: readonly Answered[];
+}
+
+export async function prepareQuorum(
+  spec: Spec,
+  { dir, onAnswer }: QuorumOptions,
+  session: Session,
+): Promise<Benchmark<QuorumDetails>> {
+  const values = completeSpec(spec);
+  const questions = questionsOf(values);
+  const engines = questions.map(({ run }) => run);
+  const { seed, target } = engines[0]!;
+  await session.allowMemoryLimits(engines);
+  await checkEngine(values);
+  if (!session.isDryRun) checkResumableFolder(session.out);
+  const isVirtual = target === "sim";
+  // A simulation has no data on disk.
+  const dataParent = isVirtual ? process.cwd() : checkDataFolder(session, "--dir", dir);
+  const planned = await Promise.all(questions.map(planQuestion));
+  const recorded = QUORUM_FIELDS.record(spec, {
+    targets: [target],
+    // Only virtual time has a model of latencies.
+    derived: isVirtual ? {} : { latency: undefined },
+  });
+  return {
+    dataParent,
+    spec: recorded,
+    engines,
+    withCode: values.withCode,
+    plan: {
+      runs: planned.flatMap(({ runs }) => runs).map((run, index) => ({ ...run, index })),
+      leftOut: [...new Set(planned.flatMap(({ leftOut }) => leftOut))],
+    },
+    journal: { spec: { ...recorded, latencyFiles: hashLatencyFiles(questions) } },
+    describe: (scheduler) => describePlan(planned, scheduler),
+    async measure(scheduler) {
+      const answers: Answered[] = [];
+      let failure: unknown;
+      for (const each of planned) {
+        if (planned.length > 1) session.warn(`measuring ${nameOf(each.question)}`);
+        const answered = await answerQuestion(each, scheduler, session, dataParent);
+        answers.push(answered);
+        onAnswer?.(answered);
+        failure = answered.survey.failure;
+        if (session.signal.aborted || failure !== undefined) break;
+      }
+      return {
+        ...reportOf(values, answers),
+        kind: "quorum",
+        seed,
+        skipped: [],
+        partial: answers.length < planned.length || answers.some(({ partial }) => partial),
+        failure,
+        details: { document: documentOf(answers), answers },
+      };
+    },
+  };
+}
+
+async function answerQuestion(
+  { question, leftOut }: PlannedQuestion,
+  scheduler: Scheduler,
+  session: Session,
+  dataParent: string,
+): Promise<Answered> {
+  for (const reason of leftOut) session.warn(`left out: ${reason}`);
+  const options = { dataParent, scope: nameOf(question) };
+  const sweep = (runs: readonly PlannedRun[]) => measureSweep(runs, scheduler, session, options);
+  const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
+  await surveyQuestion(survey, question);
+  return answeredOf(question, survey, leftOut);
+}
+
+/** Runs only name their file of latencies, which may have changed since an interrupt. */
+function hashLatencyFiles(questions: readonly Question[]): string[] {
+  const names = new Set(questions.flatMap(({ cluster }) => cluster.latency ?? []));
+  const files = [...names].filter((name) => !LATENCY_MODEL_NAMES.includes(name));
+  return files.map((file) => digestOf(readInput(file)));
+}
+
+/** Rejects with UsageError for an engine that the target cannot run. */
+async function checkEngine({ engine, target }: QuorumValues): Promise<void> {
+  await loadEngine(engine);
+  if (target !== "sim" || SIMULATED.includes(engine)) return;
+  const which = SIMULATED.join(", ");
+  throw new UsageError(
+    `--engine ${engine} cannot run in virtual time: give ${which}, or --target process`,
+  );
+}

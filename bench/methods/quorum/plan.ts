@@ -1,0 +1,65 @@
+// The runs of `quorum` that are known before anything is measured, and their description.
+
+import { formatRoughly } from "../../../reports/text/format.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { PlanDescription } from "../../run/benchmark.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import { nameOf } from "./findings.ts";
+import type { Quorum } from "./pairs.ts";
+import type { Question } from "./questions.ts";
+import { planSurvey, type SurveyPlan } from "./survey.ts";
+import { identifyRun } from "./sweep.ts";
+
+export interface PlannedQuestion extends SurveyPlan {
+  readonly question: Question;
+  /** The run of each of `quorums`. */
+  readonly runs: readonly PlannedRun[];
+}
+
+export async function planQuestion(question: Question): Promise<PlannedQuestion> {
+  const plan = await planSurvey(question);
+  return { ...plan, question, runs: plan.quorums.map(question.runOf) };
+}
+
+export async function describePlan(
+  planned: readonly PlannedQuestion[],
+  scheduler: Scheduler,
+): Promise<PlanDescription> {
+  const total = planned.reduce((sum, { runs }) => sum + runs.length, 0);
+  const left = planned.flatMap(({ question, runs }) => {
+    return runs.filter((run) => !scheduler.isDone(identifyRun(run, nameOf(question))));
+  });
+  const done = total - left.length;
+  const estimatedMs = await scheduler.estimateMs(left);
+  const further = [...new Set(planned.flatMap((each) => each.further))];
+  const isOpen = further.length > 0;
+  const settings = `${total} ${total === 1 ? "setting" : "settings"}, each measured once`;
+  const time = left.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
+  return {
+    estimatedMs,
+    runs: isOpen ? undefined : left.length,
+    summary: [
+      `${settings}${time}${isOpen ? "; their results may add runs" : ""}`,
+      ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} done already`]),
+    ],
+    details: [
+      ...planned.flatMap(listSettings),
+      ...(isOpen ? ["the results decide on:", ...further.map((text) => `  ${text}`)] : []),
+    ],
+  };
+}
+
+function listSettings({ question, quorums, leftOut }: PlannedQuestion): string[] {
+  const name = nameOf(question);
+  return [
+    ...(name === "" ? [] : [`${name}:`]),
+    ...quorums.map((quorum) => `  ${formatQuorum(quorum)}`),
+    ...leftOut.map((reason) => `  left out: ${reason}`),
+  ];
+}
+
+function formatQuorum({ read, write }: Quorum): string {
+  if (read.level === undefined) return `R=${read.count} W=${write.count}`;
+  if (read.level === write.level) return read.level;
+  return `${read.level} for reads and ${write.level} for writes`;
+}

@@ -1,0 +1,58 @@
+// The parts of a result that follow from the answers of `quorum`.
+
+import type { Row } from "../../../reports/model/result.ts";
+import type { ResultFacts } from "../../measure/result.ts";
+import { inCommon } from "../../run/config.ts";
+import { clusterFactors } from "../../stores/measured-cluster.ts";
+import { type Answered, nameOf } from "./findings.ts";
+import type { QuorumValues } from "./spec.ts";
+
+/** @param values of the complete spec, with its lists */
+export function reportOf(
+  values: QuorumValues,
+  answers: readonly Answered[],
+): Pick<ResultFacts, "title" | "config" | "rows" | "answer"> {
+  const configs = answers.map(({ question: { values, run } }) => {
+    const { workload, clients, seed } = run;
+    const { records, operations } = workload;
+    const sizes = Object.entries({ records, operations, clients, seed });
+    const { survive, ...others } = values;
+    return {
+      ...others,
+      ...Object.fromEntries(sizes.map(([name, n]) => [name, `${n}`])),
+      // A single loss is a text, as in the results of earlier releases.
+      ...(survive.length > 0 && { survive: survive.length === 1 ? survive[0] : survive }),
+    };
+  });
+  return {
+    title: titleOf(values),
+    config: inCommon(configs),
+    rows: answers.flatMap(rowsOf),
+    answer: answers.length === 1 ? answers[0]!.answer : answerToAll(answers),
+  };
+}
+
+/** Rows with several answers say which they belong to. */
+function rowsOf({ question: { factors }, survey }: Answered): Row[] {
+  return survey.runs().map(({ run, row }) => {
+    if (Object.keys(factors).length === 0) return row;
+    const { r, w, level } = clusterFactors(run.cluster!);
+    const quorum = level === undefined ? { r: r!, w: w! } : { level };
+    return { ...row, factors: { ...factors, ...quorum } };
+  });
+}
+
+function answerToAll(answers: readonly Answered[]): ResultFacts["answer"] {
+  const texts = answers.flatMap(({ question, answer }) => {
+    return answer === undefined ? [] : [`${nameOf(question)}: ${answer.text}`];
+  });
+  if (texts.length === 0) return undefined;
+  const names = Object.keys(answers[0]!.question.factors).join(" and ");
+  return { text: `The answer for each value of ${names}:`, about: texts, others: [] };
+}
+
+function titleOf({ n, dc, readLevel, writeLevel }: QuorumValues): string {
+  if (dc !== undefined) return `N=${n} in each of ${dc}: levels of reads and writes`;
+  const isByLevel = readLevel !== undefined || writeLevel !== undefined;
+  return isByLevel ? `N=${n}: levels of reads and writes` : `N=${n}: every R and W`;
+}
