@@ -1,0 +1,151 @@
+// The method of `quorum`: its plan, and how it continues after an interrupt.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { systemTimer } from "../../../../bench/measure/timer.ts";
+import { prepareQuorum } from "../../../../bench/methods/quorum/method.ts";
+import { QUORUM_FIELDS } from "../../../../bench/methods/quorum/spec.ts";
+import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
+import { onlyRow } from "../../../../bench/run/execute-run.ts";
+import { type ExecuteTrial, executeTrial } from "../../../../bench/run/execute-trial.ts";
+import { runBenchmark } from "../../../../bench/run/lifecycle.ts";
+import { systemClock } from "../../../../engines/storage/machine.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { cli } from "../../cli/run-cli.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-quorum-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+
+/** A simulation always gives the same row, so each is executed once for all tests. */
+const simulated = new Map<string, Row>();
+
+/** @param interruptAt the number of runs that end before the interrupt */
+async function sweep(input: object, out?: string, interruptAt?: number) {
+  const controller = new AbortController();
+  const executed: PlannedRun[] = [];
+  const execute: ExecuteTrial = async function* (trial, observer, host) {
+    const run = trial.runs[0]!;
+    const key = JSON.stringify({ ...run, index: 0 });
+    if (!simulated.has(key)) simulated.set(key, await onlyRow(executeTrial(trial, observer, host)));
+    if (executed.length === interruptAt) controller.abort();
+    const partial = controller.signal.aborted;
+    if (!partial) executed.push(run);
+    yield { ...simulated.get(key)!, partial };
+  };
+  const spec = QUORUM_FIELDS.parse(input);
+  const outcome = await runBenchmark((session) => prepareQuorum(spec, {}, session), {
+    clock: systemClock,
+    timer: systemTimer,
+    executeTrial: execute,
+    signal: controller.signal,
+    emit: () => {},
+    argv: ["quorum"],
+    out,
+    allowMemoryLimits: async () => {},
+  });
+  return { ...outcome, executed };
+}
+
+const TINY = { records: 48, operations: 100, seed: 5 };
+
+describe("an interrupted sweep", () => {
+  const spec = {
+    ...TINY,
+    dc: ["a:1", "b:1", "c:1"],
+    wan: "10ms",
+    // The paced runs of both questions are equal, since they have 12 clients at most.
+    clients: [12, 24],
+    readLevel: "ONE",
+    writeLevel: "ONE",
+    staleness: 1,
+    survive: ["dc=1", "nodes=1"],
+  };
+  let complete: Awaited<ReturnType<typeof sweep>>;
+  beforeAll(async () => {
+    complete = await sweep(spec);
+  }, 120_000);
+
+  test("continues at any point, and gives the document of an uninterrupted one", async () => {
+    const { executed, details, result } = complete;
+    expect(details.answers).toHaveLength(2);
+    expect(executed.some(({ faults }) => faults.length > 0)).toBe(true);
+    expect(executed.some(({ offer }) => offer.kind === "closed" && offer.thinkMs)).toBe(true);
+    for (let count = 0; count < executed.length; count++) {
+      const out = path.join(dir, `after-${count}`);
+      const first = await sweep(spec, out, count);
+      expect(first).toMatchObject({ isInterrupted: true, failures: [], result: { partial: true } });
+      const second = await sweep(spec, out);
+      expect(second.executed, `after ${count} runs`).toHaveLength(executed.length - count);
+      expect(JSON.stringify(second.details.document)).toBe(JSON.stringify(details.document));
+      expect(JSON.stringify(second.result.rows)).toBe(JSON.stringify(result.rows));
+    }
+  });
+
+  test("ends with a result that can be published, and that is not replaced", async () => {
+    const out = path.join(dir, "twice");
+    await sweep(spec, out, 1);
+    await sweep(spec, out, 2);
+    const { result, executed } = await sweep(spec, out);
+    expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([1, 2, executed.length]);
+    expect(fs.readdirSync(out)).not.toContain("runs.jsonl");
+    const checked = await cli("publish", "--check", out);
+    expect(checked, checked.out + checked.err).toMatchObject({ exit: 0 });
+    await expect(sweep(spec, out)).rejects.toThrow(/--out .*twice/);
+  });
+
+  test("is not continued by another spec", async () => {
+    const out = path.join(dir, "other");
+    await sweep(spec, out, 1);
+    await expect(sweep({ ...spec, staleness: 0.5 }, out)).rejects.toThrow("another experiment");
+  });
+
+  test("is not continued after its file of latencies has changed", async () => {
+    const [out, latency] = [path.join(dir, "edited"), path.join(dir, "latency.csv")];
+    const writeLatencies = (maxMs: number) => {
+      const lines = [..."WARS"].map((leg) => `${leg},0,0.1\n${leg},1,${maxMs}\n`);
+      fs.writeFileSync(latency, `leg,quantile,latencyMs\n${lines.join("")}`);
+    };
+    const ofFile = { ...TINY, n: 1, clients: [1, 2], latency };
+    writeLatencies(1);
+    await sweep(ofFile, out, 1);
+    writeLatencies(9);
+    await expect(sweep(ofFile, out)).rejects.toThrow("another experiment");
+  });
+
+  test("had planned the first run of each question", async () => {
+    const args =
+      "--dc a:1,b:1,c:1 --wan 10ms --clients 12,24 --records 48 --operations 100 --seed 5";
+    const levels = "--read-level ONE --write-level ONE --staleness 1 --survive dc=1";
+    const { out } = await cli("quorum", ...`${args} ${levels} --dry-run --json`.split(" "));
+    const firsts = complete.executed.filter(({ faults, offer }) => {
+      return faults.length === 0 && offer.kind === "closed" && !offer.thinkMs;
+    });
+    expect(JSON.parse(out).runs).toEqual(firsts.map((run, index) => ({ ...run, index })));
+  });
+});
+
+describe("a dry run", () => {
+  test("lists every R and W, and leaves nothing", async () => {
+    const out = path.join(dir, "dry");
+    const ran = await cli("quorum", "--n", "2", "--dry-run", "--out", out);
+    expect(ran).toMatchObject({ exit: 0, err: "" });
+    expect(ran.out.split("\n")).toEqual([
+      expect.stringMatching(/^4 settings, each measured once; about \d+\s\w+$/),
+      ...["  R=1 W=1", "  R=1 W=2", "  R=2 W=1", "  R=2 W=2", ""],
+    ]);
+    expect(fs.existsSync(out)).toBe(false);
+  });
+
+  test("says which runs depend on results", async () => {
+    const args = "--dc a:3,b:3,c:3 --wan 40ms --staleness 0.01 --survive dc=1 --dry-run";
+    const { out } = await cli("quorum", ...args.split(" "));
+    expect(out).toContain(
+      "their results may add runs\n  LOCAL_ONE for reads and QUORUM for writes\n",
+    );
+    expect(out).toMatch(
+      /the results decide on:\n {2}other pairs.*\n.*keep acknowledged.*\n.*slower run.*\n.*each loss/,
+    );
+  });
+});
