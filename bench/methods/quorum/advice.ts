@@ -22,21 +22,23 @@ const VOTES = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const
 
 const READS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
 
-/** The figures of a run on a cluster with judged reads. */
-export function quorumRowOf(row: Row, run: PlannedRun): QuorumRow {
+/** Summarizes a run on a cluster whose reads were checked. */
+export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   const { cluster, staleness } = row;
   const { predicted, lostUpdates, withLoss, pacedRun } = staleness!;
   return {
-    ...{ n: cluster!.n, ...waitedFor(row, run), level: cluster!.level ?? null },
+    n: cluster!.n,
+    ...waitedFor(row, run),
+    level: cluster!.level ?? null,
     sloppy: cluster!.sloppy ?? false,
     faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
     fanout: cluster!.fanOut ?? "all",
     opsPerSec: row.opsPerSec,
-    readLatencyNs: waitsOf(row, (operation) => READS.has(operation)),
-    writeLatencyNs: waitsOf(row, (operation) => !READS.has(operation)),
-    ...staleReadsOf(staleness!),
-    ...centresOf(row),
-    ...(withLoss && { withLoss: { of: withLoss.of, ...staleReadsOf(withLoss) } }),
+    readLatencyNs: summarizeLatencies(row, (operation) => READS.has(operation)),
+    writeLatencyNs: summarizeLatencies(row, (operation) => !READS.has(operation)),
+    ...summarizeStaleReads(staleness!),
+    ...summarizeCentres(row),
+    ...(withLoss && { withLoss: { of: withLoss.of, ...summarizeStaleReads(withLoss) } }),
     ...(pacedRun && { pacedRun }),
     ...(isFarFromPrediction(staleness!) && { farFromPrediction: true }),
     predictedStaleFraction: predicted?.staleFraction ?? null,
@@ -46,7 +48,7 @@ export function quorumRowOf(row: Row, run: PlannedRun): QuorumRow {
   };
 }
 
-function staleReadsOf({
+function summarizeStaleReads({
   reads,
   staleReads,
   interval,
@@ -70,7 +72,7 @@ export function quorumRows(
   const byIndex = runs.toSorted((a, b) => a.index - b.index);
   return byIndex.flatMap((run) => {
     const row = rows[run.index];
-    return row === undefined ? [] : [quorumRowOf(row, run)];
+    return row === undefined ? [] : [summarizeRun(row, run)];
   });
 }
 
@@ -81,8 +83,8 @@ function waitedFor(
 ): Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow> {
   const { n, conflicts, sloppy = false } = cluster!;
   // A running cluster reports its replicas; without data centres they are all in a single one.
-  const isToldByRun = target !== "remote" && cluster!.replicas === undefined;
-  const replicas = cluster!.replicas ?? (isToldByRun ? asked!.replicas : { [CENTRE]: n });
+  const isGivenByRun = target !== "remote" && cluster!.replicas === undefined;
+  const replicas = cluster!.replicas ?? (isGivenByRun ? asked!.replicas : { [CENTRE]: n });
   // A linearizable keyspace needs a majority for each key.
   const isLinearizable = conflicts === "linearizable";
   const { read, write } = isLinearizable ? VOTES : asked!;
@@ -103,7 +105,7 @@ function waitedFor(
   return { ...waits, ...levels, survives, readsSurvive, writesSurvive };
 }
 
-function centresOf({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
+function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
   const counts = Object.entries(staleness!.centres ?? {});
   if (counts.length === 0) return {};
   const centres = counts.map(([dc, { reads, staleReads }]) => {
@@ -114,7 +116,10 @@ function centresOf({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
 }
 
 /** Latencies over all operations of a kind; response times in open loop. */
-function waitsOf(row: Row, isMeant: (operation: string) => boolean): QuorumRow["readLatencyNs"] {
+function summarizeLatencies(
+  row: Row,
+  isMeant: (operation: string) => boolean,
+): QuorumRow["readLatencyNs"] {
   const all = new Histogram();
   for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
     const text = responseHistogram ?? serviceHistogram;
@@ -128,7 +133,7 @@ function waitsOf(row: Row, isMeant: (operation: string) => boolean): QuorumRow["
 // The advice
 
 /** Requirements for a quorum; absent ones are not checked. */
-export interface QuorumWishes {
+export interface QuorumRequirements {
   /** Limit for the p99 of reads and writes, in nanoseconds; below, for only one of them. */
   readonly p99Ns?: number;
   readonly readP99Ns?: number;
@@ -144,18 +149,18 @@ export interface QuorumWishes {
 }
 
 /** Returns whether the requirements name a loss of replicas or data centres. */
-export function namesLoss({ surviveNodes = 0, surviveCentres = 0 }: QuorumWishes): boolean {
+export function namesLoss({ surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements): boolean {
   return surviveNodes + surviveCentres > 0;
 }
 
 /** Returns whether each loss that the requirements name is within the tolerated ones. */
-export function toleratesLosses({ nodes, centres }: Losses, required: QuorumWishes): boolean {
+export function toleratesLosses({ nodes, centres }: Losses, required: QuorumRequirements): boolean {
   const { surviveNodes = 0, surviveCentres = 0 } = required;
   return nodes >= surviveNodes && centres >= surviveCentres;
 }
 
 /** Returns whether acknowledged writes survive each loss that the requirements name. */
-export function isDurable(row: QuorumRow, required: QuorumWishes): boolean {
+export function isDurable(row: QuorumRow, required: QuorumRequirements): boolean {
   return toleratesLosses(getDurableLosses(row), required);
 }
 
@@ -172,13 +177,13 @@ type Side = "reads" | "writes" | "requests";
  */
 export type Shortfall =
   | {
-      readonly wish: "p99";
+      readonly kind: "p99";
       readonly of: "reads" | "writes";
       readonly ns: number;
       readonly atMost?: number;
     }
   | {
-      readonly wish: "staleness";
+      readonly kind: "staleness";
       readonly fraction: number;
       readonly atMost?: number;
       /** Nodes or data centres that were cut off meanwhile. */
@@ -187,19 +192,19 @@ export type Shortfall =
       readonly isPredicted?: true;
     }
   /** The losses are those that acknowledged writes do survive. */
-  | ({ readonly wish: "durable" } & Losses)
+  | ({ readonly kind: "durable" } & Losses)
   /** `of` is `requests` where reads and writes have the same level. */
-  | { readonly wish: "survive"; readonly of: Side; readonly nodes: number }
-  | { readonly wish: "surviveCentres"; readonly of: Side; readonly centres: number };
+  | { readonly kind: "survive"; readonly of: Side; readonly nodes: number }
+  | { readonly kind: "surviveCentres"; readonly of: Side; readonly centres: number };
 
-export interface JudgedQuorum {
+export interface CheckedQuorum {
   readonly row: QuorumRow;
   readonly shortfalls: readonly Shortfall[];
 }
 
 export interface Advice {
   /** In the order of the rows. */
-  readonly judged: readonly JudgedQuorum[];
+  readonly checked: readonly CheckedQuorum[];
   /** Undefined when no row surely meets all requirements. */
   readonly best: QuorumRow | undefined;
   /** The other rows that meet all requirements with nearly the lowest latency. */
@@ -208,15 +213,18 @@ export interface Advice {
    * The row that misses the requirements by least, one that may meet them before all others;
    * undefined when there is a best one.
    */
-  readonly nearest: JudgedQuorum | undefined;
+  readonly nearest: CheckedQuorum | undefined;
 }
 
-/** Whether the row may meet all requirements, and more operations can tell. */
-export function isUndecided({ shortfalls }: JudgedQuorum, { staleness }: QuorumWishes): boolean {
+/** Whether the row may meet all requirements, and more operations can decide. */
+export function isUndecided(
+  { shortfalls }: CheckedQuorum,
+  { staleness }: QuorumRequirements,
+): boolean {
   return shortfalls.every((each) => {
     // No number of reads shows that none will ever be stale.
-    const canTell = each.wish === "p99" || (each.wish === "staleness" && staleness !== 0);
-    return canTell && each.atMost !== undefined;
+    const canDecide = each.kind === "p99" || (each.kind === "staleness" && staleness !== 0);
+    return canDecide && each.atMost !== undefined;
   });
 }
 
@@ -224,32 +232,32 @@ export function isUndecided({ shortfalls }: JudgedQuorum, { staleness }: QuorumW
  * Recommends the row with the lowest latency: the sum of the medians of a read and a write. Each
  * row is one run, whose noise is unknown, so among near ties the smallest quorum (R + W) wins.
  */
-export function advise(rows: readonly QuorumRow[], wishes: QuorumWishes): Advice {
-  const judged = rows.map((row) => ({ row, shortfalls: shortfallsOf(row, wishes) }));
-  const fitting = judged.filter(({ shortfalls }) => shortfalls.length === 0);
+export function advise(rows: readonly QuorumRow[], requirements: QuorumRequirements): Advice {
+  const checked = rows.map((row) => ({ row, shortfalls: findShortfalls(row, requirements) }));
+  const fitting = checked.filter(({ shortfalls }) => shortfalls.length === 0);
   const lowestNs = Math.min(...fitting.map(({ row }) => sumLatencies(row, "p50")));
   const [best, ...nearTies] = fitting
     .map(({ row }) => row)
     .filter((row) => sumLatencies(row, "p50") <= lowestNs * (1 + DEFAULT_MARGIN))
     .sort((a, b) => a.r + a.w - (b.r + b.w) || byCost(a, b));
-  if (best !== undefined) return { judged, best, nearTies, nearest: undefined };
-  const missedBy = ({ shortfalls }: JudgedQuorum) => {
-    return shortfalls.reduce((sum, each) => sum + distance(each, wishes), 0);
+  if (best !== undefined) return { checked, best, nearTies, nearest: undefined };
+  const missedBy = ({ shortfalls }: CheckedQuorum) => {
+    return shortfalls.reduce((sum, each) => sum + distance(each, requirements), 0);
   };
   const spare = ({ survives }: QuorumRow) => survives?.nodes ?? 0;
-  const [nearest] = judged.toSorted((a, b) => {
+  const [nearest] = checked.toSorted((a, b) => {
     return (
-      Number(isUndecided(b, wishes)) - Number(isUndecided(a, wishes)) ||
+      Number(isUndecided(b, requirements)) - Number(isUndecided(a, requirements)) ||
       missedBy(a) - missedBy(b) ||
       spare(b.row) - spare(a.row) ||
       a.row.readLatencyNs.p50 - b.row.readLatencyNs.p50
     );
   });
-  return { judged, best, nearTies, nearest };
+  return { checked, best, nearTies, nearest };
 }
 
 /** Advises among the rows whose acknowledged writes survive the required losses. */
-export function adviseDurable(rows: readonly QuorumRow[], required: QuorumWishes): Advice {
+export function adviseDurable(rows: readonly QuorumRow[], required: QuorumRequirements): Advice {
   return advise(
     rows.filter((row) => isDurable(row, required)),
     required,
@@ -270,24 +278,24 @@ function byCost(a: QuorumRow, b: QuorumRow): number {
 }
 
 /** The limit for one side, infinite without one: the lower of its own and that of both. */
-export function limitNs(side: "reads" | "writes", wishes: QuorumWishes): number {
-  const own = side === "reads" ? wishes.readP99Ns : wishes.writeP99Ns;
-  return Math.min(own ?? Number.POSITIVE_INFINITY, wishes.p99Ns ?? Number.POSITIVE_INFINITY);
+export function limitNs(side: "reads" | "writes", requirements: QuorumRequirements): number {
+  const own = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
+  return Math.min(own ?? Number.POSITIVE_INFINITY, requirements.p99Ns ?? Number.POSITIVE_INFINITY);
 }
 
 /**
- * How far a wish is missed, so that different wishes can be added up: by the ratio to the wish,
+ * How far a requirement is missed, so that different ones can be added up: by the ratio to it,
  * from 0 to 1, for each of reads and writes. Stale reads that were seen only during a loss, or not
  * at all, count by their share.
  */
-function distance(it: Shortfall, wishes: QuorumWishes): number {
-  const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = wishes;
+function distance(it: Shortfall, requirements: QuorumRequirements): number {
+  const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = requirements;
   const sides = "of" in it && it.of === "requests" ? 2 : 1;
-  switch (it.wish) {
+  switch (it.kind) {
     case "durable":
       return 1;
     case "p99":
-      return 1 - limitNs(it.of, wishes) / (it.atMost ?? it.ns);
+      return 1 - limitNs(it.of, requirements) / (it.atMost ?? it.ns);
     case "staleness": {
       const isSeldom = it.atMost !== undefined || it.without !== undefined;
       return isSeldom ? (it.atMost ?? it.fraction) - staleness : 1 - staleness / it.fraction;
@@ -299,15 +307,15 @@ function distance(it: Shortfall, wishes: QuorumWishes): number {
   }
 }
 
-function shortfallsOf(row: QuorumRow, wishes: QuorumWishes): Shortfall[] {
+function findShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
   return [
-    ...slowerThan("reads", row.readLatencyNs, limitNs("reads", wishes)),
-    ...slowerThan("writes", row.writeLatencyNs, limitNs("writes", wishes)),
-    ...lossesNotSurvived(row, wishes),
-    ...(wishes.durable === true && !isDurable(row, wishes)
-      ? [{ wish: "durable", ...getDurableLosses(row) } as const]
+    ...slowerThan("reads", row.readLatencyNs, limitNs("reads", requirements)),
+    ...slowerThan("writes", row.writeLatencyNs, limitNs("writes", requirements)),
+    ...lossesNotSurvived(row, requirements),
+    ...(requirements.durable === true && !isDurable(row, requirements)
+      ? [{ kind: "durable", ...getDurableLosses(row) } as const]
       : []),
-    ...staleBeyond(row, wishes),
+    ...staleBeyond(row, requirements),
   ];
 }
 
@@ -317,18 +325,18 @@ function slowerThan(
   limit: number,
 ): Shortfall[] {
   if (atMost <= limit) return [];
-  return [{ wish: "p99", of, ns, ...(low <= limit && { atMost }) }];
+  return [{ kind: "p99", of, ns, ...(low <= limit && { atMost }) }];
 }
 
-function lossesNotSurvived(row: QuorumRow, wishes: QuorumWishes): Shortfall[] {
+function lossesNotSurvived(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
   const { n, r, w, survives, readsSurvive = survives, writesSurvive = survives } = row;
-  const { surviveNodes = 0, surviveCentres = 0 } = wishes;
+  const { surviveNodes = 0, surviveCentres = 0 } = requirements;
   if (survives === undefined) {
     // In a sloppy quorum, fallback nodes replace lost replicas.
     if (row.sloppy) return [];
     const left = [
-      { wish: "survive", of: "reads", nodes: n - r },
-      { wish: "survive", of: "writes", nodes: n - w },
+      { kind: "survive", of: "reads", nodes: n - r },
+      { kind: "survive", of: "writes", nodes: n - w },
     ] as const;
     return left.filter(({ nodes }) => nodes < surviveNodes);
   }
@@ -340,22 +348,22 @@ function lossesNotSurvived(row: QuorumRow, wishes: QuorumWishes): Shortfall[] {
         ]
       : [["requests", survives]];
   return sides.flatMap(([of, { nodes, centres }]): Shortfall[] => [
-    ...(nodes < surviveNodes ? [{ wish: "survive", of, nodes } as const] : []),
-    ...(centres < surviveCentres ? [{ wish: "surviveCentres", of, centres } as const] : []),
+    ...(nodes < surviveNodes ? [{ kind: "survive", of, nodes } as const] : []),
+    ...(centres < surviveCentres ? [{ kind: "surviveCentres", of, centres } as const] : []),
   ]);
 }
 
-function staleBeyond(row: QuorumRow, { staleness }: QuorumWishes): Shortfall[] {
+function staleBeyond(row: QuorumRow, { staleness }: QuorumRequirements): Shortfall[] {
   if (staleness === undefined) return [];
   const isPromised = row.promisesFresh ?? (row.r + row.w > row.n && !row.sloppy);
   const seen = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
-  const found = seen.flatMap((each): (Shortfall & { wish: "staleness" })[] => {
+  const found = seen.flatMap((each): (Shortfall & { kind: "staleness" })[] => {
     const fraction = each.staleReadFraction;
     // The measured share may be lucky, so the upper end of the interval must meet the limit.
     const [low, atMost] = each.staleReadInterval;
     if ((isPromised && fraction === 0) || atMost <= staleness) return [];
     const without = "of" in each ? { without: each.of } : {};
-    return [{ wish: "staleness", fraction, ...(low <= staleness && { atMost }), ...without }];
+    return [{ kind: "staleness", fraction, ...(low <= staleness && { atMost }), ...without }];
   });
   const predicted = row.predictedStaleFraction ?? 0;
   if (predicted > Math.max(staleness, row.staleReadInterval[1])) {
@@ -363,8 +371,8 @@ function staleBeyond(row: QuorumRow, { staleness }: QuorumWishes): Shortfall[] {
     const { staleReadFraction: fraction, farFromPrediction } = row;
     found.push(
       farFromPrediction
-        ? { wish: "staleness", fraction: predicted, isPredicted: true }
-        : { wish: "staleness", fraction, atMost: predicted },
+        ? { kind: "staleness", fraction: predicted, isPredicted: true }
+        : { kind: "staleness", fraction, atMost: predicted },
     );
   }
   return found.toSorted((a, b) => b.fraction - a.fraction).slice(0, 1);

@@ -16,15 +16,15 @@ import type { ByCentre, Losses, MeasuredCluster } from "../../stores/measured-cl
 import {
   type Advice,
   adviseDurable,
+  type CheckedQuorum,
   getDurableLosses,
   isDurable,
   isUndecided,
-  type JudgedQuorum,
   limitNs,
   namesLoss,
-  type QuorumWishes,
-  quorumRowOf,
+  type QuorumRequirements,
   type Shortfall,
+  summarizeRun,
 } from "./advice.ts";
 import { acceptsWrites, listDurableLevels } from "./pairs.ts";
 
@@ -33,9 +33,9 @@ export const ONE_RUN_NOTE = "Each setting was measured once, and one run does no
 const NEAR = `within ${100 * DEFAULT_MARGIN} % of the lowest latency`;
 
 /** @param warnings about the measurement; they come first among the details. */
-export function answerOf(
-  { judged, best, nearTies, nearest }: Advice,
-  wishes: QuorumWishes,
+export function composeAnswer(
+  { checked, best, nearTies, nearest }: Advice,
+  requirements: QuorumRequirements,
   { replicas, latency }: Pick<MeasuredCluster, "replicas" | "latency">,
   warnings: readonly string[],
 ): Result["answer"] {
@@ -45,51 +45,60 @@ export function answerOf(
   const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
   // Only virtual time has a model of latencies.
   const reads = latency === undefined ? "Reads take" : "In virtual time reads take";
-  const others = judged.filter((each) => each.row !== row && each.shortfalls.length > 0);
-  const rows = judged.map((each) => each.row);
+  const others = checked.filter((each) => each.row !== row && each.shortfalls.length > 0);
+  const rows = checked.map((each) => each.row);
   return {
-    text: best === undefined ? nearestText(nearest!, wishes) : bestText(best, nearTies, wishes),
+    text:
+      best === undefined
+        ? describeNearest(nearest!, requirements)
+        : describeBest(best, nearTies, requirements),
     about: [
       ...warnings,
-      `Required: ${wishTexts(wishes).join("; ")}.`,
+      `Required: ${describeRequirements(requirements).join("; ")}.`,
       `A read waits for R=${row.r} and a write for W=${row.w} of N=${row.n} replicas${where}.`,
-      `${reads} ${waitText(row.readLatencyNs)}, writes ${waitText(row.writeLatencyNs)}.`,
+      `${reads} ${formatLatency(row.readLatencyNs)}, writes ${formatLatency(row.writeLatencyNs)}.`,
       ...describeNearTies(row, nearTies),
       ONE_RUN_NOTE,
-      freshnessText(row, wishes),
-      survivalText(row),
-      ...describeDurability(row, wishes),
-      ...(isDurable(row, wishes) ? [] : [suggestDurable(rows, wishes, replicas)]),
+      describeFreshness(row, requirements),
+      describeSurvival(row),
+      ...describeDurability(row, requirements),
+      ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements, replicas)]),
     ],
-    others: others.map((each) => `not ${quorumName(each.row)}: ${missesText(each, wishes)}`),
+    others: others.map(
+      (each) => `not ${quorumName(each.row)}: ${describeShortfalls(each, requirements)}`,
+    ),
   };
 }
 
-function wishTexts(wishes: QuorumWishes): string[] {
-  const { staleness, surviveNodes = 0, surviveCentres = 0 } = wishes;
+function describeRequirements(requirements: QuorumRequirements): string[] {
+  const { staleness, surviveNodes = 0, surviveCentres = 0 } = requirements;
   const limits = [
-    ["p99", wishes.p99Ns],
-    ["p99 of reads", wishes.readP99Ns],
-    ["p99 of writes", wishes.writeP99Ns],
+    ["p99", requirements.p99Ns],
+    ["p99 of reads", requirements.readP99Ns],
+    ["p99 of writes", requirements.writeP99Ns],
   ] as const;
   const stale =
     staleness === 0 ? "no stale reads" : `stale reads up to ${formatPercent(staleness ?? 0)}`;
-  const lost = lossText(surviveNodes, surviveCentres);
+  const lost = describeLoss(surviveNodes, surviveCentres);
   return [
     ...limits.flatMap(([name, ns]) => {
       return ns === undefined ? [] : [`${name} up to ${formatNanoseconds(ns)}`];
     }),
     ...(staleness === undefined ? [] : [stale]),
     ...(lost === "" ? [] : [`requests go on with ${lost} lost`]),
-    ...(lost !== "" && wishes.durable === true ? ["no acknowledged write is lost with it"] : []),
+    ...(lost !== "" && requirements.durable === true
+      ? ["no acknowledged write is lost with it"]
+      : []),
   ];
 }
 
-function describeDurability(row: QuorumRow, required: QuorumWishes): string[] {
+function describeDurability(row: QuorumRow, required: QuorumRequirements): string[] {
   if (!namesLoss(required)) return [];
   const { surviveNodes = 0, surviveCentres = 0 } = required;
   if (isDurable(row, required)) {
-    return [`Acknowledged writes survive the loss of ${lossText(surviveNodes, surviveCentres)}.`];
+    return [
+      `Acknowledged writes survive the loss of ${describeLoss(surviveNodes, surviveCentres)}.`,
+    ];
   }
   const where = nameFatalLoss(getDurableLosses(row), required);
   const why = `all copies of a new write may be in ${where}`;
@@ -99,7 +108,7 @@ function describeDurability(row: QuorumRow, required: QuorumWishes): string[] {
 /** Names the cheapest setting that keeps acknowledged writes, or else the nearest to it. */
 function suggestDurable(
   rows: readonly QuorumRow[],
-  required: QuorumWishes,
+  required: QuorumRequirements,
   replicas: ByCentre,
 ): string {
   const { best, nearest } = adviseDurable(rows, required);
@@ -107,11 +116,11 @@ function suggestDurable(
     const { readLatencyNs, writeLatencyNs } = best;
     return (
       `The cheapest setting where they survive is ${quorumName(best)}: reads take ` +
-      `${waitText(readLatencyNs)}, writes ${waitText(writeLatencyNs)}. Add --durable to require it.`
+      `${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}. Add --durable to require it.`
     );
   }
   if (nearest !== undefined) {
-    return `They survive with ${quorumName(nearest.row)}, but ${missesText(nearest, required)}.`;
+    return `They survive with ${quorumName(nearest.row)}, but ${describeShortfalls(nearest, required)}.`;
   }
   const [level] = listDurableLevels(replicas, required);
   const cheapest = `The cheapest write level where they survive is ${level}`;
@@ -122,7 +131,7 @@ function suggestDurable(
 }
 
 /** Names the smallest of the required losses that can destroy all copies of a write. */
-function nameFatalLoss({ nodes, centres }: Losses, required: QuorumWishes): string {
+function nameFatalLoss({ nodes, centres }: Losses, required: QuorumRequirements): string {
   const { surviveNodes = 0, surviveCentres = 0 } = required;
   const count = (n: number, noun: string) => (n === 1 ? `one ${noun}` : `${n} ${noun}s`);
   return [
@@ -137,48 +146,56 @@ function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): stri
   return [`Near ties, ${NEAR}: ${names}. The smallest R + W wins, and then the lower latency.`];
 }
 
-function bestText(row: QuorumRow, nearTies: readonly QuorumRow[], wishes: QuorumWishes): string {
+function describeBest(
+  row: QuorumRow,
+  nearTies: readonly QuorumRow[],
+  requirements: QuorumRequirements,
+): string {
   const of = row.readLevel === undefined ? ` of N=${row.n}` : "";
   const lead = nearTies.length === 0 ? "has the lowest latency" : `is the smallest quorum ${NEAR}`;
   const why = `it ${lead} of those that meet all requirements`;
-  const risk = isDurable(row, wishes) ? "" : " It can lose acknowledged writes.";
+  const risk = isDurable(row, requirements) ? "" : " It can lose acknowledged writes.";
   return `Take ${quorumName(row)}${of}: ${why}.${risk}`;
 }
 
-function nearestText(nearest: JudgedQuorum, wishes: QuorumWishes): string {
+function describeNearest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
   const what = nearest.row.readLevel === undefined ? "R and W" : "level";
   const name = quorumName(nearest.row);
-  if (isUndecided(nearest, wishes)) {
-    return `Undecided: ${name} may meet all requirements, but ${missesText(nearest, wishes)}.`;
+  if (isUndecided(nearest, requirements)) {
+    return `Undecided: ${name} may meet all requirements, but ${describeShortfalls(nearest, requirements)}.`;
   }
-  const misses = missesText(nearest, wishes);
+  const misses = describeShortfalls(nearest, requirements);
   return `No ${what} meets all requirements. The nearest is ${name}, but ${misses}.`;
 }
 
-function missesText({ shortfalls }: JudgedQuorum, wishes: QuorumWishes): string {
-  return shortfalls.map((each) => shortfallText(each, wishes)).join("; ");
+function describeShortfalls(
+  { shortfalls }: CheckedQuorum,
+  requirements: QuorumRequirements,
+): string {
+  return shortfalls.map((each) => describeShortfall(each, requirements)).join("; ");
 }
 
-function waitText({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
+function formatLatency({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
   return `${formatNanoseconds(p50)} (p99: ${formatNanoseconds(p99)})`;
 }
 
-function freshnessText(row: QuorumRow, wishes: QuorumWishes): string {
-  const hasLoss = namesLoss(wishes);
+function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): string {
+  const hasLoss = namesLoss(requirements);
   if (row.promisesFresh === true) {
     const always = hasLoss ? ", even during such a loss" : "";
     const why = "read and write quorums overlap, so reads miss no acknowledged write";
     return `Promised: ${why}${always}.`;
   }
   const { withLoss } = row;
-  const seen = `${staleText(row)} while all nodes answered`;
-  const also = withLoss === undefined ? "" : `, and ${staleText(withLoss)}${cutOff(withLoss.of)}`;
+  const seen = `${describeStaleReads(row)} while all nodes answered`;
+  const also =
+    withLoss === undefined ? "" : `, and ${describeStaleReads(withLoss)}${cutOff(withLoss.of)}`;
   const untried = hasLoss && withLoss === undefined ? ". The loss itself was not measured" : "";
   const why = "read and write quorums may not overlap";
   return `Fresh reads are not promised, since ${why}. Measured: ${seen}${also}${untried}.`;
 }
 
-function staleText({
+function describeStaleReads({
   staleReadFraction,
   staleForMs,
 }: Pick<QuorumRow, "staleReadFraction" | "staleForMs">): string {
@@ -192,9 +209,9 @@ function cutOff(names: readonly string[] | undefined): string {
   return names === undefined ? "" : ` with ${names.join(", ")} cut off`;
 }
 
-function survivalText({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
+function describeSurvival({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
   const text = (nodes: number, centres: number) => {
-    const lost = lossText(nodes, centres);
+    const lost = describeLoss(nodes, centres);
     return lost === "" ? "may stop when a replica is lost" : `go on with ${lost} lost`;
   };
   const reads = text(readsSurvive?.nodes ?? n - r, readsSurvive?.centres ?? 0);
@@ -204,7 +221,7 @@ function survivalText({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): stri
 }
 
 /** `any 2 replicas, or any data centre`; empty for none. */
-function lossText(nodes: number, centres: number): string {
+function describeLoss(nodes: number, centres: number): string {
   return [
     ...(nodes === 0 ? [] : [nodes === 1 ? "any replica" : `any ${nodes} replicas`]),
     ...(centres === 0 ? [] : [centres === 1 ? "any data centre" : `any ${centres} data centres`]),
@@ -214,7 +231,7 @@ function lossText(nodes: number, centres: number): string {
 /** Returns the warnings about the measurement of these runs. */
 export function listWarnings(runs: readonly { run: PlannedRun; row: Row }[]): string[] {
   return listQuorumWarnings(
-    runs.map(({ run, row }) => ({ name: quorumName(quorumRowOf(row, run)), row })),
+    runs.map(({ run, row }) => ({ name: quorumName(summarizeRun(row, run)), row })),
   );
 }
 
@@ -225,16 +242,16 @@ export function quorumName({ r, w, level, readLevel, writeLevel }: QuorumRow): s
     : `${readLevel} for reads and ${writeLevel} for writes`;
 }
 
-export function shortfallText(it: Shortfall, wishes: QuorumWishes): string {
-  const { staleness = 0 } = wishes;
-  if (it.wish === "p99") {
+export function describeShortfall(it: Shortfall, requirements: QuorumRequirements): string {
+  const { staleness = 0 } = requirements;
+  if (it.kind === "p99") {
     const { atMost, ns } = it;
-    const [figure, wanted] = [atMost ?? ns, limitNs(it.of, wishes)].map(formatNanoseconds);
+    const [figure, wanted] = [atMost ?? ns, limitNs(it.of, requirements)].map(formatNanoseconds);
     const limit = `${figure === wanted ? "just above" : "above"} ${wanted}`;
     if (atMost === undefined) return `p99 of ${it.of} is ${figure}, ${limit}`;
     return `p99 of ${it.of} may be up to ${figure}, ${limit}: more --operations tell`;
   }
-  if (it.wish === "staleness") {
+  if (it.kind === "staleness") {
     const { fraction, atMost, without } = it;
     const when = it.isPredicted ? " by the prediction" : cutOff(without);
     if (atMost === undefined) {
@@ -244,10 +261,10 @@ export function shortfallText(it: Shortfall, wishes: QuorumWishes): string {
     if (staleness === 0) return `reads may be stale${when}, though none was`;
     return `up to ${formatPercent(atMost)} of the reads may be stale${when}: more --operations tell`;
   }
-  if (it.wish === "durable") {
-    return `acknowledged writes can be lost with ${nameFatalLoss(it, wishes)}`;
+  if (it.kind === "durable") {
+    return `acknowledged writes can be lost with ${nameFatalLoss(it, requirements)}`;
   }
-  if (it.wish === "surviveCentres") {
+  if (it.kind === "surviveCentres") {
     const lost = it.centres === 0 ? "one data centre" : `${it.centres + 1} data centres`;
     return `the loss of ${lost} can end ${it.of}`;
   }

@@ -6,14 +6,20 @@ import type {
   QuorumRow,
   QuorumSweep,
 } from "../../../reports/model/quorum.ts";
-import { type Advice, adviseDurable, isDurable, namesLoss, type QuorumWishes } from "./advice.ts";
-import { shortfallText } from "./answer.ts";
-import { type Answered, hasWishes } from "./findings.ts";
+import {
+  type Advice,
+  adviseDurable,
+  isDurable,
+  namesLoss,
+  type QuorumRequirements,
+} from "./advice.ts";
+import { describeShortfall } from "./answer.ts";
+import { type Findings, hasRequirements } from "./findings.ts";
 
 /** Returns the only answer, or `answers` with the settings in which they differ. */
-export function documentOf(answers: readonly Answered[]): QuorumDocument {
+export function createDocument(answers: readonly Findings[]): QuorumDocument {
   const all = answers.map(({ question, partial, survey, leftOut, warnings, advice, answer }) => {
-    const { values, run, cluster, wishes, factors } = question;
+    const { values, run, cluster, requirements, factors } = question;
     const { target, workload, dc } = values;
     const document: QuorumSweep = {
       schemaVersion: 1,
@@ -21,10 +27,12 @@ export function documentOf(answers: readonly Answered[]): QuorumDocument {
       latency: cluster.latency ?? null,
       workload,
       seed: run.seed,
-      rows: survey.figures(),
+      rows: survey.summarize(),
       partial,
-      ...(advice && hasWishes(question) ? choiceOf(advice, wishes) : { advice: null }),
-      ...(advice && namesLoss(wishes) && summarizeDurability(advice, wishes)),
+      ...(advice && hasRequirements(question)
+        ? summarizeChoice(advice, requirements)
+        : { advice: null }),
+      ...(advice && namesLoss(requirements) && summarizeDurability(advice, requirements)),
       ...(warnings.length > 0 && { warnings: [...warnings] }),
       ...(answer === undefined ? {} : { answer }),
       ...(dc === undefined
@@ -38,29 +46,29 @@ export function documentOf(answers: readonly Answered[]): QuorumDocument {
   return isAlone ? first : { answers: all };
 }
 
-function choiceOf(
+function summarizeChoice(
   { best, nearest }: Advice,
-  wishes: QuorumWishes,
+  requirements: QuorumRequirements,
 ): Pick<QuorumSweep, "advice" | "nearest"> {
-  if (best !== undefined) return { advice: adviceOf(best) };
+  if (best !== undefined) return { advice: identifyQuorum(best) };
   if (nearest === undefined) return { advice: null };
-  const misses = nearest.shortfalls.map((each) => shortfallText(each, wishes));
-  return { advice: null, nearest: { ...adviceOf(nearest.row), misses } };
+  const misses = nearest.shortfalls.map((each) => describeShortfall(each, requirements));
+  return { advice: null, nearest: { ...identifyQuorum(nearest.row), misses } };
 }
 
 function summarizeDurability(
-  { best, judged }: Advice,
-  required: QuorumWishes,
+  { best, checked }: Advice,
+  required: QuorumRequirements,
 ): Pick<QuorumSweep, "durable" | "durableAdvice"> {
-  const rows = judged.map(({ row }) => row);
+  const rows = checked.map(({ row }) => row);
   const cheapest = adviseDurable(rows, required).best;
   return {
     ...(best && { durable: isDurable(best, required) }),
-    durableAdvice: cheapest === undefined ? null : adviceOf(cheapest),
+    durableAdvice: cheapest === undefined ? null : identifyQuorum(cheapest),
   };
 }
 
-function adviceOf({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
+function identifyQuorum({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
   if (level !== null) return { r, w, level };
   return readLevel === undefined ? { r, w } : { r, w, readLevel, writeLevel };
 }

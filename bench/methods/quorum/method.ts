@@ -21,11 +21,11 @@ import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { documentOf } from "./document.ts";
-import { type Answered, answeredOf, nameOf } from "./findings.ts";
+import { createDocument } from "./document.ts";
+import { collectFindings, type Findings, nameQuestion } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
-import { type Question, questionsOf } from "./questions.ts";
-import { reportOf } from "./result.ts";
+import { parseQuestions, type Question } from "./questions.ts";
+import { summarizeAnswers } from "./result.ts";
 import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { QuorumSurvey, surveyQuestion } from "./survey.ts";
 import { measureSweep } from "./sweep.ts";
@@ -34,14 +34,14 @@ export interface QuorumOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
   readonly dir?: string | undefined;
   /** Receives the answer to each question before the next one is measured. */
-  readonly onAnswer?: ((answered: Answered) => void) | undefined;
+  readonly onAnswer?: ((findings: Findings) => void) | undefined;
 }
 
 export interface QuorumDetails {
   /** What `--json` prints. */
   readonly document: QuorumDocument;
   /** One for each question that was begun; never empty. */
-  readonly answers: readonly Answered[];
+  readonly answers: readonly Findings[];
 }
 
 export async function prepareQuorum(
@@ -50,7 +50,7 @@ export async function prepareQuorum(
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
   const values = completeSpec(spec);
-  const questions = questionsOf(values);
+  const questions = parseQuestions(values);
   const engines = questions.map(({ run }) => run);
   const { seed, target } = engines[0]!;
   await session.allowMemoryLimits(engines);
@@ -77,24 +77,24 @@ export async function prepareQuorum(
     journal: { spec: { ...recorded, latencyFiles: hashLatencyFiles(questions) } },
     describe: (scheduler) => describePlan(planned, scheduler),
     async measure(scheduler) {
-      const answers: Answered[] = [];
+      const answers: Findings[] = [];
       let failure: unknown;
       for (const each of planned) {
-        if (planned.length > 1) session.warn(`measuring ${nameOf(each.question)}`);
-        const answered = await answerQuestion(each, scheduler, session, dataParent);
-        answers.push(answered);
-        onAnswer?.(answered);
-        failure = answered.survey.failure;
+        if (planned.length > 1) session.warn(`measuring ${nameQuestion(each.question)}`);
+        const findings = await answerQuestion(each, scheduler, session, dataParent);
+        answers.push(findings);
+        onAnswer?.(findings);
+        failure = findings.survey.failure;
         if (session.signal.aborted || failure !== undefined) break;
       }
       return {
-        ...reportOf(values, answers),
+        ...summarizeAnswers(values, answers),
         kind: "quorum",
         seed,
         skipped: [],
         partial: answers.length < planned.length || answers.some(({ partial }) => partial),
         failure,
-        details: { document: documentOf(answers), answers },
+        details: { document: createDocument(answers), answers },
       };
     },
   };
@@ -105,13 +105,13 @@ async function answerQuestion(
   scheduler: Scheduler,
   session: Session,
   dataParent: string,
-): Promise<Answered> {
+): Promise<Findings> {
   for (const reason of leftOut) session.warn(`left out: ${reason}`);
-  const options = { dataParent, scope: nameOf(question) };
+  const options = { dataParent, scope: nameQuestion(question) };
   const sweep = (runs: readonly PlannedRun[]) => measureSweep(runs, scheduler, session, options);
   const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
   await surveyQuestion(survey, question);
-  return answeredOf(question, survey, leftOut);
+  return collectFindings(question, survey, leftOut);
 }
 
 /** Runs only name their file of latencies, which may have changed since an interrupt. */

@@ -31,7 +31,9 @@ export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined 
   const operations = Math.max(OPERATIONS_MIN, clients * OPERATIONS_PER_CLIENT);
   const thinkMs = Math.max(stepMs, (offer.kind === "closed" && offer.thinkMs) || 0);
   return {
-    ...{ ...run, clients, workload: { ...workload, operations } },
+    ...run,
+    clients,
+    workload: { ...workload, operations },
     offer: { kind: "closed", thinkMs },
   };
 }

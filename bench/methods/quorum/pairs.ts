@@ -18,7 +18,7 @@ import {
   needIn,
   replicasWaitedFor,
 } from "../../stores/measured-cluster.ts";
-import { type QuorumWishes, toleratesLosses } from "./advice.ts";
+import { type QuorumRequirements, toleratesLosses } from "./advice.ts";
 
 /** The consistency of reads and that of writes. */
 export type Quorum = Pick<MeasuredCluster, "read" | "write">;
@@ -43,10 +43,10 @@ export function inOrder(levels: readonly Level[]): Level[] {
 }
 
 /** The levels with which requests go on after the losses, in order. */
-export function levelsThatSurvive(replicas: ByCentre, wishes: QuorumWishes): Level[] {
+export function levelsThatSurvive(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
   const survives = (level: Level): boolean => {
     if (whyImpossible(replicas, level, "read") !== undefined) return false;
-    return toleratesLosses(lossesSurvived(replicas, { level }), wishes);
+    return toleratesLosses(lossesSurvived(replicas, { level }), requirements);
   };
   return STEPS.flatMap(([level, ...others]) => {
     return survives(level) ? [level] : others.filter(survives);
@@ -62,7 +62,7 @@ export function levelsThatSurvive(replicas: ByCentre, wishes: QuorumWishes): Lev
  */
 export function listDurableLevels(
   replicas: ByCentre,
-  required: QuorumWishes,
+  required: QuorumRequirements,
   candidates: readonly Level[] = STEPS.flat(),
 ): Level[] {
   const durable = candidates.filter((level) => {
@@ -76,7 +76,11 @@ export function listDurableLevels(
 }
 
 /** Whether writes at this level go on after each of the required losses. */
-export function acceptsWrites(replicas: ByCentre, level: Level, required: QuorumWishes): boolean {
+export function acceptsWrites(
+  replicas: ByCentre,
+  level: Level,
+  required: QuorumRequirements,
+): boolean {
   return toleratesLosses(lossesSurvived(replicas, { level }, "write"), required);
 }
 
@@ -123,7 +127,7 @@ export async function alongTheEdge(
  */
 export function planLosses(
   { nodes, replicas }: MeasuredCluster,
-  { surviveNodes = 0, surviveCentres = 0 }: QuorumWishes,
+  { surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements,
   forMs: number,
 ): RunFault[][] {
   const ids = evenRing(nodes, replicas).nodes.map(({ id }) => id);

@@ -4,7 +4,7 @@ import { formatRoughly } from "../../../reports/text/format.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { nameOf } from "./findings.ts";
+import { nameQuestion } from "./findings.ts";
 import type { Quorum } from "./pairs.ts";
 import type { Question } from "./questions.ts";
 import { planSurvey, type SurveyPlan } from "./survey.ts";
@@ -18,7 +18,7 @@ export interface PlannedQuestion extends SurveyPlan {
 
 export async function planQuestion(question: Question): Promise<PlannedQuestion> {
   const plan = await planSurvey(question);
-  return { ...plan, question, runs: plan.quorums.map(question.runOf) };
+  return { ...plan, question, runs: plan.quorums.map(question.planRun) };
 }
 
 export async function describePlan(
@@ -27,7 +27,7 @@ export async function describePlan(
 ): Promise<PlanDescription> {
   const total = planned.reduce((sum, { runs }) => sum + runs.length, 0);
   const left = planned.flatMap(({ question, runs }) => {
-    return runs.filter((run) => !scheduler.isDone(identifyRun(run, nameOf(question))));
+    return runs.filter((run) => !scheduler.isDone(identifyRun(run, nameQuestion(question))));
   });
   const done = total - left.length;
   const estimatedMs = await scheduler.estimateMs(left);
@@ -50,7 +50,7 @@ export async function describePlan(
 }
 
 function listSettings({ question, quorums, leftOut }: PlannedQuestion): string[] {
-  const name = nameOf(question);
+  const name = nameQuestion(question);
   return [
     ...(name === "" ? [] : [`${name}:`]),
     ...quorums.map((quorum) => `  ${formatQuorum(quorum)}`),

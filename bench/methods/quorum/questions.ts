@@ -19,7 +19,7 @@ import {
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { type MeasuredCluster, totalOf } from "../../stores/measured-cluster.ts";
 import { oneOf, parseList, UsageError } from "../../system/usage.ts";
-import type { QuorumWishes } from "./advice.ts";
+import type { QuorumRequirements } from "./advice.ts";
 import { inOrder, type Quorum, whyImpossible } from "./pairs.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 
@@ -41,24 +41,27 @@ export interface Question {
   readonly values: QuorumValues;
   /** The settings in which it differs from other questions; empty for one alone. */
   readonly factors: Factors;
-  readonly runOf: (quorum: Quorum) => PlannedRun;
+  readonly planRun: (quorum: Quorum) => PlannedRun;
   /** One of its runs, for what they have in common. */
   readonly run: PlannedRun;
   readonly cluster: MeasuredCluster;
   /** Undefined for R and W as counts. */
   readonly levels: GivenLevels | undefined;
-  readonly wishes: QuorumWishes;
+  readonly requirements: QuorumRequirements;
 }
 
 /** Combines one value of each field with one of every other. Throws UsageError. */
-export function questionsOf(values: QuorumValues): Question[] {
+export function parseQuestions(values: QuorumValues): Question[] {
   const all = distinctRuns(
     combineFlags(values, isList).map(({ flags: values }) => {
-      const { combination, runOf } = plan(values);
-      const run = runOf(ONE_OF_EACH);
+      const { combination, planRun } = plan(values);
+      const run = planRun(ONE_OF_EACH);
       const cluster = run.cluster!;
-      const [levels, wishes] = [levelsOf(values, cluster), wishesOf(values, cluster)];
-      return { values, combination, runOf, run, cluster, levels, wishes };
+      const [levels, requirements] = [
+        parseLevels(values, cluster),
+        parseRequirements(values, cluster),
+      ];
+      return { values, combination, planRun, run, cluster, levels, requirements };
     }),
   );
   // There are as many nodes as --n or --dc say.
@@ -83,8 +86,8 @@ const ONE_OF_EACH: Quorum = { read: { count: 1 }, write: { count: 1 } };
 /** Plans the runs of a question, whose fields have one value each. */
 function plan(
   values: QuorumValues,
-): Pick<Question, "runOf"> & { readonly combination: Combination } {
-  const where = targetOf(values);
+): Pick<Question, "planRun"> & { readonly combination: Combination } {
+  const where = parseTarget(values);
   const part = QUORUM_FIELDS.readSettings(
     values,
     { workload: { name: values.workload } },
@@ -107,7 +110,7 @@ function plan(
   );
   const wanMs = values.wan === undefined ? 0 : parseDuration("--wan", values.wan, WAN_RANGE);
   const conflicts = oneOf("value of --conflicts", values.conflicts, CONFLICTS);
-  const runOf = (quorum: Quorum): PlannedRun => ({
+  const planRun = (quorum: Quorum): PlannedRun => ({
     ...asked,
     index: 0,
     repeat: 1,
@@ -128,11 +131,11 @@ function plan(
       ...(where.target === "sim" ? { latency: values.latency } : {}),
     },
   });
-  return { runOf, combination: onlyCombination(part) };
+  return { planRun, combination: onlyCombination(part) };
 }
 
 /** Undefined for R and W as counts. Throws UsageError for impossible levels. */
-function levelsOf(
+function parseLevels(
   { dc, readLevel, writeLevel }: QuorumValues,
   { replicas }: MeasuredCluster,
 ): GivenLevels | undefined {
@@ -154,7 +157,7 @@ function levelsOf(
 }
 
 /** The name of a target, or the addresses of a running cluster. */
-function targetOf({ target }: QuorumValues): Pick<PlannedRun, "target" | "addresses"> {
+function parseTarget({ target }: QuorumValues): Pick<PlannedRun, "target" | "addresses"> {
   const addresses = target.split(",").map((part) => part.trim());
   if (addresses.every((part) => ADDRESS.test(part))) return { target: "remote", addresses };
   const name = TARGETS.find((each) => each === target);
@@ -163,7 +166,7 @@ function targetOf({ target }: QuorumValues): Pick<PlannedRun, "target" | "addres
 }
 
 /** Parses the requirements; absent fields require nothing. */
-function wishesOf(values: QuorumValues, cluster: MeasuredCluster): QuorumWishes {
+function parseRequirements(values: QuorumValues, cluster: MeasuredCluster): QuorumRequirements {
   const { p99, readP99, writeP99, staleness, durable } = values;
   const limits = [
     ["p99Ns", "--p99", p99],
@@ -175,15 +178,15 @@ function wishesOf(values: QuorumValues, cluster: MeasuredCluster): QuorumWishes 
   });
   return {
     ...Object.fromEntries(given),
-    ...(staleness === undefined ? {} : { staleness: stalenessOf(staleness) }),
+    ...(staleness === undefined ? {} : { staleness: parseStaleness(staleness) }),
     ...parseLosses(values, cluster),
     ...(durable && { durable }),
   };
 }
 
 /** Each `--survive` must hold separately, so the largest loss of each kind decides. */
-function parseLosses(values: QuorumValues, cluster: MeasuredCluster): QuorumWishes {
-  const losses = values.survive.map((text) => survivalOf(text, values, cluster));
+function parseLosses(values: QuorumValues, cluster: MeasuredCluster): QuorumRequirements {
+  const losses = values.survive.map((text) => parseLoss(text, values, cluster));
   const largest = (["surviveNodes", "surviveCentres"] as const).flatMap((kind) => {
     const counts = losses.flatMap((loss) => loss[kind] ?? []);
     return counts.length === 0 ? [] : [[kind, Math.max(...counts)]];
@@ -192,17 +195,17 @@ function parseLosses(values: QuorumValues, cluster: MeasuredCluster): QuorumWish
 }
 
 /** A fraction, or as `0.1%`, which is how it is printed. */
-function stalenessOf(text: string): number {
+function parseStaleness(text: string): number {
   const [, percent] = /^(.*?)\s*%$/.exec(text) ?? [];
   if (percent === undefined) return parseNumber("--staleness", text, { min: 0, max: 1 });
   return parseNumber("--staleness", percent, { min: 0, max: 100 }) / 100;
 }
 
-function survivalOf(
+function parseLoss(
   survive: string,
   { dc }: QuorumValues,
   { replicas }: MeasuredCluster,
-): QuorumWishes {
+): QuorumRequirements {
   if (survive.includes(",")) {
     const separate = survive.split(",").map((loss) => `--survive ${loss.trim()}`);
     throw new UsageError(`--survive ${survive} names several losses: write ${separate.join(" ")}`);

@@ -4,13 +4,13 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { ResultFacts } from "../../measure/result.ts";
 import { inCommon } from "../../run/config.ts";
 import { clusterFactors } from "../../stores/measured-cluster.ts";
-import { type Answered, nameOf } from "./findings.ts";
+import { type Findings, nameQuestion } from "./findings.ts";
 import type { QuorumValues } from "./spec.ts";
 
 /** @param values of the complete spec, with its lists */
-export function reportOf(
+export function summarizeAnswers(
   values: QuorumValues,
-  answers: readonly Answered[],
+  answers: readonly Findings[],
 ): Pick<ResultFacts, "title" | "config" | "rows" | "answer"> {
   const configs = answers.map(({ question: { values, run } }) => {
     const { workload, clients, seed } = run;
@@ -25,15 +25,15 @@ export function reportOf(
     };
   });
   return {
-    title: titleOf(values),
+    title: formatTitle(values),
     config: inCommon(configs),
-    rows: answers.flatMap(rowsOf),
+    rows: answers.flatMap(labelRows),
     answer: answers.length === 1 ? answers[0]!.answer : answerToAll(answers),
   };
 }
 
 /** Rows with several answers say which they belong to. */
-function rowsOf({ question: { factors }, survey }: Answered): Row[] {
+function labelRows({ question: { factors }, survey }: Findings): Row[] {
   return survey.runs().map(({ run, row }) => {
     if (Object.keys(factors).length === 0) return row;
     const { r, w, level } = clusterFactors(run.cluster!);
@@ -42,16 +42,16 @@ function rowsOf({ question: { factors }, survey }: Answered): Row[] {
   });
 }
 
-function answerToAll(answers: readonly Answered[]): ResultFacts["answer"] {
+function answerToAll(answers: readonly Findings[]): ResultFacts["answer"] {
   const texts = answers.flatMap(({ question, answer }) => {
-    return answer === undefined ? [] : [`${nameOf(question)}: ${answer.text}`];
+    return answer === undefined ? [] : [`${nameQuestion(question)}: ${answer.text}`];
   });
   if (texts.length === 0) return undefined;
   const names = Object.keys(answers[0]!.question.factors).join(" and ");
   return { text: `The answer for each value of ${names}:`, about: texts, others: [] };
 }
 
-function titleOf({ n, dc, readLevel, writeLevel }: QuorumValues): string {
+function formatTitle({ n, dc, readLevel, writeLevel }: QuorumValues): string {
   if (dc !== undefined) return `N=${n} in each of ${dc}: levels of reads and writes`;
   const isByLevel = readLevel !== undefined || writeLevel !== undefined;
   return isByLevel ? `N=${n}: levels of reads and writes` : `N=${n}: every R and W`;

@@ -1,7 +1,7 @@
 // The advice of `run` has one line for each set of clusters measured under the same conditions.
 //
 //  1. A setting with an unusable run is excluded, and named with the reason.
-//  2. The settings that promise fresh reads (answers/quorum-advice.ts) are ranked by latency. If
+//  2. The settings that promise fresh reads (advice.ts) are ranked by latency. If
 //     there is none, all settings are ranked by their share of stale reads.
 //  3. A setting is recommended only if it is better than each of the others.
 
@@ -30,7 +30,7 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatNames } from "../../../reports/text/format.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { advise, quorumRowOf, sumLatencies } from "./advice.ts";
+import { advise, sumLatencies, summarizeRun } from "./advice.ts";
 
 interface Setting {
   readonly name: string;
@@ -44,13 +44,13 @@ const MEDIAN_LATENCY = findMetric("p50")!;
 const STALE_READS = findMetric("staleReads")!;
 
 /** Returns the warnings about the measurement, and then the advice. */
-export function runAdvice(result: Result, runOf: (row: Row) => PlannedRun | undefined): string[] {
+export function runAdvice(result: Result, findRun: (row: Row) => PlannedRun | undefined): string[] {
   const sets = comparisonSets([result], subjectsOf([result], labelResults([result])));
   const runs = sets
     .flatMap(({ groups }) => groups)
     .flatMap(({ subject: { name }, rows }) => rows.map((row) => ({ name, row })));
   const advice = sets.flatMap(({ title, groups }) => {
-    const settings = groups.flatMap((group) => summarize(group, runOf) ?? []);
+    const settings = groups.flatMap((group) => summarize(group, findRun) ?? []);
     // A single setting needs no advice.
     return settings.length < 2 ? [] : [`${title}: ${recommend(settings)}`];
   });
@@ -59,14 +59,14 @@ export function runAdvice(result: Result, runOf: (row: Row) => PlannedRun | unde
 
 function summarize(
   { subject, rows, failed }: Group,
-  runOf: (row: Row) => PlannedRun | undefined,
+  findRun: (row: Row) => PlannedRun | undefined,
 ): Setting | undefined {
   const summaries = new Map<Row, QuorumRow>();
   for (const row of rows) {
-    const run = runOf(row);
+    const run = findRun(row);
     // Levels of other databases are not ours to compare.
     if (run?.cluster !== undefined && row.staleness?.reads) {
-      summaries.set(row, quorumRowOf(row, run));
+      summaries.set(row, summarizeRun(row, run));
     }
   }
   if (summaries.size === 0) return undefined;
@@ -75,8 +75,8 @@ function summarize(
 
 function recommend(settings: readonly Setting[]): string {
   const fresh = settings.filter(({ summaries }) => {
-    const { judged } = advise([...summaries.values()], { staleness: 0 });
-    return judged.every(({ shortfalls }) => shortfalls.length === 0);
+    const { checked } = advise([...summaries.values()], { staleness: 0 });
+    return checked.every(({ shortfalls }) => shortfalls.length === 0);
   });
   const [candidates, metric, describe] =
     fresh.length > 0

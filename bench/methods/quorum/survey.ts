@@ -20,9 +20,9 @@ import {
   advise,
   isDurable,
   namesLoss,
-  type QuorumWishes,
-  quorumRowOf,
+  type QuorumRequirements,
   type Shortfall,
+  summarizeRun,
 } from "./advice.ts";
 import { mergePacedRun, planPacedRun } from "./pacing.ts";
 import {
@@ -39,8 +39,8 @@ import type { SweepOutcome } from "./sweep.ts";
 interface SurveyParts {
   readonly sweep: (runs: readonly PlannedRun[]) => Promise<SweepOutcome>;
   readonly signal: AbortSignal;
-  readonly wishes: QuorumWishes;
-  readonly runOf: (quorum: Quorum) => PlannedRun;
+  readonly requirements: QuorumRequirements;
+  readonly planRun: (quorum: Quorum) => PlannedRun;
 }
 
 /** Requests take a second to give up on what is cut off, and go on elsewhere only then. */
@@ -77,7 +77,7 @@ export class QuorumSurvey {
 
   /** Measures the settings concurrently in virtual time. Does nothing once the survey has ended. */
   async measure(quorums: readonly Quorum[]): Promise<void> {
-    const first = await this.#run(quorums.map(this.#parts.runOf));
+    const first = await this.#run(quorums.map(this.#parts.planRun));
     const paced = await this.#followUp(first, planPacing, (row, second) => {
       return mergePacedRun(row, second.row);
     });
@@ -90,10 +90,10 @@ export class QuorumSurvey {
     return this.measure(quorums.filter((quorum) => this.#find(quorum) === undefined));
   }
 
-  /** The settings that gave figures; with `whole` those that were measured to their end. */
-  figures(whole = false): QuorumRow[] {
+  /** Summarizes the settings that gave rows, or only those that were measured to their end. */
+  summarize(isCompleteOnly = false): QuorumRow[] {
     return this.#measured.flatMap(({ run, row }) => {
-      return row === undefined || (whole && row.partial) ? [] : [quorumRowOf(row, run)];
+      return row === undefined || (isCompleteOnly && row.partial) ? [] : [summarizeRun(row, run)];
     });
   }
 
@@ -101,7 +101,7 @@ export class QuorumSurvey {
   isFresh(quorum: Quorum): boolean {
     const { run, row } = this.#find(quorum)!;
     if (row === undefined) return false;
-    return this.#shortfallsOf(run, row).every(({ wish }) => wish !== "staleness");
+    return this.#findShortfalls(run, row).every(({ kind }) => kind !== "staleness");
   }
 
   /** The settings that gave rows. */
@@ -150,7 +150,7 @@ export class QuorumSurvey {
     const roundTripsMs = ROUND_TRIPS_MIN * 2 * (row.staleness!.oneWayMs ?? 0);
     const forMs = Math.ceil(Math.max(LOSS_MS_MIN, row.elapsedNs / 1e6, roundTripsMs));
     const offer = { ...PACED, ratePerSec: (1000 * row.operations) / forMs };
-    const losses = planLosses(run.cluster!, this.#parts.wishes, forMs);
+    const losses = planLosses(run.cluster!, this.#parts.requirements, forMs);
     return losses.map((faults) => ({ ...run, faults, offer }));
   }
 
@@ -164,23 +164,23 @@ export class QuorumSurvey {
     return placed.map((run, i) => ({ run, row: rows[i] }));
   }
 
-  #shortfallsOf(run: PlannedRun, row: Row): readonly Shortfall[] {
-    return advise([quorumRowOf(row, run)], this.#parts.wishes).judged[0]!.shortfalls;
+  #findShortfalls(run: PlannedRun, row: Row): readonly Shortfall[] {
+    return advise([summarizeRun(row, run)], this.#parts.requirements).checked[0]!.shortfalls;
   }
 
-  /** Whether only a loss can tell if the setting is fresh enough. */
+  /** Whether only a loss can show if the setting is fresh enough. */
   #needsLoss(run: PlannedRun, row: Row): boolean {
-    const { staleness } = this.#parts.wishes;
+    const { staleness } = this.#parts.requirements;
     if (run.target !== "sim" || staleness === undefined) return false;
-    const { promisesFresh, staleReadFraction } = quorumRowOf(row, run);
+    const { promisesFresh, staleReadFraction } = summarizeRun(row, run);
     if (promisesFresh === true || staleReadFraction > staleness) return false;
-    const shortfalls = this.#shortfallsOf(run, row);
-    return shortfalls.every(({ wish }) => wish !== "survive" && wish !== "surviveCentres");
+    const shortfalls = this.#findShortfalls(run, row);
+    return shortfalls.every(({ kind }) => kind !== "survive" && kind !== "surviveCentres");
   }
 }
 
 function planPacing(run: PlannedRun, row: Row): PlannedRun[] {
-  const paced = quorumRowOf(row, run).promisesFresh === true ? undefined : planPacedRun(run, row);
+  const paced = summarizeRun(row, run).promisesFresh === true ? undefined : planPacedRun(run, row);
   return paced === undefined ? [] : [paced];
 }
 
@@ -199,14 +199,14 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
   const {
     cluster: { replicas },
     levels,
-    wishes,
+    requirements,
   } = question;
-  if (levels !== undefined && wishes.staleness !== undefined) {
-    await surveyLevels(survey, replicas, wishes, levels);
+  if (levels !== undefined && requirements.staleness !== undefined) {
+    await surveyLevels(survey, replicas, requirements, levels);
   } else {
     await survey.measure((await planSurvey(question)).quorums);
   }
-  if (levels !== undefined) await surveyDurableLevels(survey, replicas, wishes, levels);
+  if (levels !== undefined) await surveyDurableLevels(survey, replicas, requirements, levels);
 }
 
 export interface SurveyPlan {
@@ -223,27 +223,27 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
     values,
     cluster: { replicas },
     levels,
-    wishes,
+    requirements,
   } = question;
   const further = describeFurtherRuns(question);
   if (levels === undefined) return { quorums: listCounts(Number(values.n)), leftOut: [], further };
-  if (wishes.staleness === undefined) return { ...usualPairs(replicas, levels), further };
+  if (requirements.staleness === undefined) return { ...listUsualPairs(replicas, levels), further };
   // The path along the edge is known up to the first pair whose freshness has to be measured.
-  const lasting = levelsThatSurvive(replicas, wishes);
+  const lasting = levelsThatSurvive(replicas, requirements);
   const quorums: Quorum[] = [];
   let isKnown = true;
   await alongTheEdge(levels.reads ?? lasting, levels.writes ?? lasting, (quorum) => {
     if (isKnown) quorums.push(quorum);
     const isFresh = alwaysMeet(replicas, quorum);
-    isKnown &&= isFresh || wishes.staleness === 0;
+    isKnown &&= isFresh || requirements.staleness === 0;
     return isFresh;
   });
   return { quorums, leftOut: [], further };
 }
 
-function describeFurtherRuns({ run, cluster, levels, wishes }: Question): string[] {
-  const hasLimit = wishes.staleness !== undefined;
-  const hasLoss = namesLoss(wishes);
+function describeFurtherRuns({ run, cluster, levels, requirements }: Question): string[] {
+  const hasLimit = requirements.staleness !== undefined;
+  const hasLoss = namesLoss(requirements);
   const hasDistance = run.target === "sim" && cluster.wanMs + modelOf(cluster.latency).remoteMs > 0;
   return [
     levels !== undefined &&
@@ -267,18 +267,18 @@ function listCounts(n: number): Quorum[] {
   return counts.flatMap((read) => counts.map((write) => ({ read, write })));
 }
 
-/** Measures the pairs of levels that may meet the wishes at the lowest latency. */
+/** Measures the pairs of levels that may meet the requirements at the lowest latency. */
 async function surveyLevels(
   survey: QuorumSurvey,
   replicas: ByCentre,
-  wishes: QuorumWishes,
+  requirements: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
-  const lasting = levelsThatSurvive(replicas, wishes);
+  const lasting = levelsThatSurvive(replicas, requirements);
   const { reads = lasting, writes = lasting } = given;
-  await surveyEdge(survey, replicas, wishes, { reads, writes });
-  if (advise(survey.figures(), { ...wishes, durable: false }).best !== undefined) return;
-  // A pair that promises fresh reads may break fewer wishes, though it stops in a loss.
+  await surveyEdge(survey, replicas, requirements, { reads, writes });
+  if (advise(survey.summarize(), { ...requirements, durable: false }).best !== undefined) return;
+  // A pair that promises fresh reads may break fewer requirements, though it stops in a loss.
   const all = levelsThatSurvive(replicas, {});
   const promising: Quorum[] = [];
   await alongTheEdge(given.reads ?? all, given.writes ?? all, (quorum) => {
@@ -293,11 +293,11 @@ async function surveyLevels(
 async function surveyDurableLevels(
   survey: QuorumSurvey,
   replicas: ByCentre,
-  required: QuorumWishes,
+  required: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
   if (!namesLoss(required)) return;
-  const { best } = advise(survey.figures(), { ...required, durable: false });
+  const { best } = advise(survey.summarize(), { ...required, durable: false });
   if (best !== undefined && isDurable(best, required)) return;
   const reads = given.reads ?? levelsThatSurvive(replicas, required);
   const writes = listDurableLevels(replicas, required, given.writes);
@@ -313,7 +313,7 @@ async function surveyDurableLevels(
 async function surveyEdge(
   survey: QuorumSurvey,
   replicas: ByCentre,
-  { staleness }: QuorumWishes,
+  { staleness }: QuorumRequirements,
   { reads, writes }: Readonly<Record<"reads" | "writes", readonly Level[]>>,
 ): Promise<void> {
   let next: Quorum[] = [];
@@ -336,7 +336,7 @@ const MIXED: readonly Quorum[] = [
 ];
 
 /** Without a limit for stale reads: each level for both, and pairs that are common. */
-function usualPairs(
+function listUsualPairs(
   replicas: ByCentre,
   { reads, writes }: GivenLevels,
 ): { readonly quorums: readonly Quorum[]; readonly leftOut: readonly string[] } {

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import { isUndecided } from "../../../methods/quorum/advice.ts";
-import { type Answered, hasWishes } from "../../../methods/quorum/findings.ts";
+import { type Findings, hasRequirements } from "../../../methods/quorum/findings.ts";
 import { prepareQuorum } from "../../../methods/quorum/method.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { Exit } from "../../../system/usage.ts";
@@ -12,7 +12,7 @@ import { printSchema } from "../../schema-flag.ts";
 import { sayClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { checkPredictionFlags, declareCommand, type QuorumFlags, readQuorumSpec } from "./flags.ts";
-import { answersText, answerText } from "./output.ts";
+import { formatAnswer, formatOverview } from "./output.ts";
 import { printPrediction } from "./predict.ts";
 
 export function quorumVerb(context: CliContext, done: (exit: Exit) => void): Command {
@@ -36,22 +36,22 @@ function measure(
   return runMeasuringCommand(context, command, {
     out,
     prepare: (session, terminal) => {
-      const onAnswer = (answered: Answered) => terminal.out(answerText(answered));
+      const onAnswer = (findings: Findings) => terminal.out(formatAnswer(findings));
       return prepareQuorum(spec, json ? {} : { onAnswer }, session);
     },
     print: ({ result, details: { document, answers } }) => {
-      context.out(json ? `${JSON.stringify(document)}\n` : answersText(answers));
+      context.out(json ? `${JSON.stringify(document)}\n` : formatOverview(answers));
       const exit = sayClaims(context, result, json);
-      return exit === Exit.ok ? (Math.max(...answers.map(exitOfAnswer)) as Exit) : exit;
+      return exit === Exit.ok ? (Math.max(...answers.map(chooseExitCode)) as Exit) : exit;
     },
   });
 }
 
-/** Whether a setting meets the wishes, if there are any. */
-function exitOfAnswer({ question, advice }: Answered): Exit {
-  if (!hasWishes(question) || advice?.best !== undefined) return Exit.ok;
+/** Whether a setting meets the requirements, if there are any. */
+function chooseExitCode({ question, advice }: Findings): Exit {
+  if (!hasRequirements(question) || advice?.best !== undefined) return Exit.ok;
   const { nearest } = advice ?? {};
-  return nearest !== undefined && isUndecided(nearest, question.wishes)
+  return nearest !== undefined && isUndecided(nearest, question.requirements)
     ? Exit.cannotTell
     : Exit.bad;
 }

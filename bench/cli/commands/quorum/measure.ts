@@ -176,11 +176,11 @@ export const QUORUM_HINT =
  * @param answer goes before the table; absent where nothing was asked for.
  */
 export function quorumText(
-  { judged }: Advice,
+  { checked }: Advice,
   warnings: readonly string[],
   answer?: Result["answer"],
 ): string {
-  const table = tableOf(judged.map(({ row }) => row));
+  const table = formatTable(checked.map(({ row }) => row));
   if (answer === undefined) {
     return `${[...warnings, ...(warnings.length > 0 ? [""] : []), ...table].join("\n")}\n`;
   }
@@ -189,13 +189,13 @@ export function quorumText(
 }
 
 /** Prints an interrupted sweep. @param rows the settings that were measured to their end */
-export function partialQuorumText(rows: readonly QuorumRow[], settings: number): string {
-  const table = rows.length === 0 ? [] : [...tableOf(rows), ""];
+export function formatPartialSweep(rows: readonly QuorumRow[], settings: number): string {
+  const table = rows.length === 0 ? [] : [...formatTable(rows), ""];
   const said = `${rows.length} of ${settings} settings were measured: too few for advice`;
   return `${[...table, said].join("\n")}\n`;
 }
 
-function tableOf(rows: readonly QuorumRow[]): string[] {
+function formatTable(rows: readonly QuorumRow[]): string[] {
   const columns = columnsFor(rows);
   const head = columns.map(({ name }) => name);
   return alignCells([head, ...rows.map((row) => columns.map(({ text }) => text(row)))]);

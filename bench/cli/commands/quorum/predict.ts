@@ -18,7 +18,7 @@ export function printPrediction(context: CliContext, spec: Spec, flags: QuorumFl
   } finally {
     status.clear();
   }
-  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : predictionText(document));
+  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatPrediction(document));
 }
 
 function formatProgress({ samplesDrawn, samples, rowsDone, rows }: PredictionState): string {
@@ -40,17 +40,17 @@ k: how likely a read sees one of the last k versions, in percent, however soon i
    though nothing spreads beyond the W that acknowledged.
 `;
 
-function predictionText(document: QuorumPrediction): string {
+function formatPrediction(document: QuorumPrediction): string {
   const { latency, description, seed, samples, rows } = document;
   const title =
     `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N, ` +
     "without repair or hedging.";
   const source = `${formatCount(samples)} samples, seed ${seed}.`;
-  const table = alignCells([HEAD, ...rows.map(cellsOf)]);
+  const table = alignCells([HEAD, ...rows.map(formatCells)]);
   return `${[title, source, "", ...table].join("\n")}\n${LEGEND}`;
 }
 
-function cellsOf({ n, r, w, ...row }: PredictionRow): string[] {
+function formatCells({ n, r, w, ...row }: PredictionRow): string[] {
   return [
     ...[`${r}`, `${w}`, milliseconds(row.readP999Ms), milliseconds(row.writeP999Ms)],
     ...[percent(1 - row.pConsistentAtZero), milliseconds(row.t999Ms)],

@@ -16,8 +16,8 @@ function rowOf(r: number, w: number): QuorumRow {
 
 const ROWS = [1, 2, 3].flatMap((r) => [1, 2, 3].map((w) => rowOf(r, w)));
 
-const bestOf = (wishes: Parameters<typeof advise>[1]): string | undefined => {
-  const { best } = advise(ROWS, wishes);
+const bestOf = (requirements: Parameters<typeof advise>[1]): string | undefined => {
+  const { best } = advise(ROWS, requirements);
   return best && `${best.r} ${best.w}`;
 };
 
@@ -30,13 +30,13 @@ test("the one that waits least of those that give what is asked for", () => {
 });
 
 test("what the others lack is said, all of it", () => {
-  const { judged } = advise(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
-  const ofPair = (r: number, w: number) => judged[3 * (r - 1) + w - 1]!.shortfalls;
+  const { checked } = advise(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
+  const ofPair = (r: number, w: number) => checked[3 * (r - 1) + w - 1]!.shortfalls;
   expect(ofPair(2, 2)).toEqual([]);
-  expect(ofPair(1, 1)).toEqual([{ wish: "staleness", fraction: 0.1 }]);
+  expect(ofPair(1, 1)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
   expect(ofPair(1, 3)).toEqual([
-    { wish: "p99", of: "writes", ns: 6e6 },
-    { wish: "survive", of: "writes", nodes: 0 },
+    { kind: "p99", of: "writes", ns: 6e6 },
+    { kind: "survive", of: "writes", nodes: 0 },
   ]);
 });
 
@@ -46,8 +46,8 @@ test("where few reads were stale and few were counted, it says how many may be",
     staleReadFraction: 0,
     staleReadInterval: [0, 0.02] as [number, number],
   };
-  const { judged } = advise([row], { staleness: 0.01 });
-  expect(judged[0]!.shortfalls).toEqual([{ wish: "staleness", fraction: 0, atMost: 0.02 }]);
+  const { checked } = advise([row], { staleness: 0.01 });
+  expect(checked[0]!.shortfalls).toEqual([{ kind: "staleness", fraction: 0, atMost: 0.02 }]);
 });
 
 test("reads and writes have limits of their own", () => {
@@ -58,26 +58,26 @@ test("reads and writes have limits of their own", () => {
   expect(bestOf({ staleness: 0.01, p99Ns: 5e6, writeP99Ns: 3e6 })).toBeUndefined();
 });
 
-test("what was seen to be fresh is judged with the loss, what is promised is not", () => {
+test("what was seen to be fresh is checked with the loss, what is promised is not", () => {
   const fresh = { staleReadFraction: 0, staleReadInterval: [0, 0.0001] as [number, number] };
   const loss = { of: ["ap"], staleReadFraction: 0.108, staleReadInterval: [0.1, 0.12] };
   const withLoss = loss as QuorumRow["withLoss"];
   const seen: QuorumRow = { ...ROWS[0]!, ...fresh, promisesFresh: false, withLoss };
-  const shortfallsOf = (row: QuorumRow, staleness: number) => {
-    return advise([row], { staleness }).judged[0]!.shortfalls;
+  const findShortfalls = (row: QuorumRow, staleness: number) => {
+    return advise([row], { staleness }).checked[0]!.shortfalls;
   };
-  expect(shortfallsOf(seen, 0.01)).toEqual([
-    { wish: "staleness", fraction: 0.108, without: ["ap"] },
+  expect(findShortfalls(seen, 0.01)).toEqual([
+    { kind: "staleness", fraction: 0.108, without: ["ap"] },
   ]);
-  expect(shortfallsOf(seen, 0.2)).toEqual([]);
-  expect(shortfallsOf({ ...ROWS[0]!, ...fresh, promisesFresh: true }, 0)).toEqual([]);
-  expect(shortfallsOf({ ...seen, withLoss: undefined }, 0)).toHaveLength(1);
+  expect(findShortfalls(seen, 0.2)).toEqual([]);
+  expect(findShortfalls({ ...ROWS[0]!, ...fresh, promisesFresh: true }, 0)).toEqual([]);
+  expect(findShortfalls({ ...seen, withLoss: undefined }, 0)).toHaveLength(1);
 });
 
-test("if nothing fits, the one that misses the wishes by least is named", () => {
-  const nearestOf = (wishes: Parameters<typeof advise>[1]) => {
-    const { row, shortfalls } = advise(ROWS, wishes).nearest!;
-    return [row.r, row.w, ...shortfalls.map(({ wish }) => wish)];
+test("if nothing fits, the one that misses the requirements by least is named", () => {
+  const nearestOf = (requirements: Parameters<typeof advise>[1]) => {
+    const { row, shortfalls } = advise(ROWS, requirements).nearest!;
+    return [row.r, row.w, ...shortfalls.map(({ kind }) => kind)];
   };
   // 2 2 takes 4 ms where 3.9 ms are wanted; 1 1 would be stale.
   expect(nearestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3.9e6 })).toEqual([2, 2, "p99", "p99"]);
@@ -90,10 +90,10 @@ test("a limit within the interval of a figure is undecided", () => {
     ...{ ...ROWS[0]!, readLatencyNs: waits },
     ...{ staleReadFraction: 0.02, staleReadInterval: [0.01, 0.03] },
   };
-  const verdictOf = (wishes: Parameters<typeof advise>[1]) => {
-    const { best, nearest } = advise([ROWS[8]!, row], wishes);
+  const verdictOf = (requirements: Parameters<typeof advise>[1]) => {
+    const { best, nearest } = advise([ROWS[8]!, row], requirements);
     if (best !== undefined) return best === row ? "kept" : "other";
-    return isUndecided(nearest!, wishes) ? "undecided" : "broken";
+    return isUndecided(nearest!, requirements) ? "undecided" : "broken";
   };
   const limits = [2.9e6, 3.9e6, 4.1e6, 5.1e6];
   expect(limits.map((readP99Ns) => verdictOf({ readP99Ns }))).toEqual([
@@ -101,7 +101,7 @@ test("a limit within the interval of a figure is undecided", () => {
   ]);
   const shares = [0.009, 0.019, 0.021, 0.031].map((staleness) => ({ staleness, readP99Ns: 5.1e6 }));
   expect(shares.map(verdictOf)).toEqual(["broken", "undecided", "undecided", "kept"]);
-  // What surely breaks another wish is not undecided.
+  // What surely breaks another requirement is not undecided.
   expect(verdictOf({ readP99Ns: 4.1e6, surviveNodes: 3 })).toBe("broken");
   // Fresh reads are promised or not, however few were stale.
   const fresh: QuorumRow = { ...row, staleReadFraction: 0, staleReadInterval: [0, 0.01] };
@@ -112,14 +112,14 @@ test("a limit within the interval of a figure is undecided", () => {
 test("the worse of measurement and prediction decides", () => {
   const lucky: QuorumRow = { ...ROWS[0]!, staleReadFraction: 0, staleReadInterval: [0, 0.007] };
   const check = (row: QuorumRow, predictedStaleFraction: number, staleness: number) => {
-    return advise([{ ...row, predictedStaleFraction }], { staleness }).judged[0]!.shortfalls;
+    return advise([{ ...row, predictedStaleFraction }], { staleness }).checked[0]!.shortfalls;
   };
   const far: QuorumRow = { ...lucky, farFromPrediction: true };
-  expect(check(far, 0.3, 0.01)).toEqual([{ wish: "staleness", fraction: 0.3, isPredicted: true }]);
+  expect(check(far, 0.3, 0.01)).toEqual([{ kind: "staleness", fraction: 0.3, isPredicted: true }]);
   expect(check(far, 0.3, 0.4)).toEqual([]);
-  expect(check(lucky, 0.008, 0.0075)).toEqual([{ wish: "staleness", fraction: 0, atMost: 0.008 }]);
+  expect(check(lucky, 0.008, 0.0075)).toEqual([{ kind: "staleness", fraction: 0, atMost: 0.008 }]);
   expect(check(lucky, 0.005, 0.01)).toEqual([]);
-  expect(check(ROWS[0]!, 0, 0.01)).toEqual([{ wish: "staleness", fraction: 0.1 }]);
+  expect(check(ROWS[0]!, 0, 0.01)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
 });
 
 test("among near ties the smallest quorum is recommended", () => {

@@ -1,16 +1,16 @@
 // How the answer of `quorum` says what a setting lacks: what was measured, beside what was wanted.
 
 import { expect, test } from "vitest";
-import type { QuorumWishes, Shortfall } from "../../../../bench/methods/quorum/advice.ts";
-import { shortfallText } from "../../../../bench/methods/quorum/answer.ts";
+import type { QuorumRequirements, Shortfall } from "../../../../bench/methods/quorum/advice.ts";
+import { describeShortfall } from "../../../../bench/methods/quorum/answer.ts";
 
 /** With plain spaces instead of those that keep a figure and its unit in one line. */
-function plainText(shortfall: Shortfall, wishes: QuorumWishes): string {
-  return shortfallText(shortfall, wishes).replaceAll(/\s/g, " ");
+function plainText(shortfall: Shortfall, requirements: QuorumRequirements): string {
+  return describeShortfall(shortfall, requirements).replaceAll(/\s/g, " ");
 }
 
 test("a missed limit stands beside the figure", () => {
-  const slow = { wish: "p99", of: "writes", ns: 81.4e6 } as const;
+  const slow = { kind: "p99", of: "writes", ns: 81.4e6 } as const;
   expect(plainText(slow, { writeP99Ns: 10e6 })).toBe("p99 of writes is 81.4 ms, above 10.0 ms");
   expect(plainText(slow, { p99Ns: 5e6, writeP99Ns: 10e6 })).toContain("above 5.00 ms");
   const border = { ...slow, ns: 10_000_100 };
@@ -22,7 +22,7 @@ test("a missed limit stands beside the figure", () => {
 });
 
 test("so does a missed share of stale reads, unless none was allowed", () => {
-  const stale = { wish: "staleness", fraction: 0.2101, without: ["ap"] } as const;
+  const stale = { kind: "staleness", fraction: 0.2101, without: ["ap"] } as const;
   const seen = "21.01 % of the reads are stale with ap cut off";
   expect(plainText(stale, { staleness: 0.001 })).toBe(`${seen}, above 0.10 %`);
   expect(plainText(stale, { staleness: 0 })).toBe(seen);

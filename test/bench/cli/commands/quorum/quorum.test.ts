@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { partialQuorumText } from "../../../../../bench/cli/commands/quorum/measure.ts";
+import { formatPartialSweep } from "../../../../../bench/cli/commands/quorum/measure.ts";
 import type { QuorumRow } from "../../../../../reports/model/quorum.ts";
 import { quorumSchema } from "../../../../../reports/model/quorum.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
@@ -32,8 +32,8 @@ afterAll(() => {
 describe("a sweep over quorums", () => {
   test("gives a row for each R and W, and names the cheapest that will do", async () => {
     const out = path.join(dir, "report");
-    const wishes = ["--staleness", "0", "--survive", "nodes=0", "--out", out];
-    const ran = await cli("quorum", ...FEW, ...wishes, "--json");
+    const requirements = ["--staleness", "0", "--survive", "nodes=0", "--out", out];
+    const ran = await cli("quorum", ...FEW, ...requirements, "--json");
     expect(ran.exit).toBe(0);
     const document = JSON.parse(ran.out);
     await expectAsRecorded("quorum", { exit: ran.exit, document });
@@ -44,7 +44,7 @@ describe("a sweep over quorums", () => {
     for (const row of strict) expect(row).toMatchObject({ staleReadFraction: 0, lostUpdates: 0 });
     // Writes are slow here, and so is waiting for both.
     expect(document.advice).toEqual({ r: 2, w: 1 });
-    const interrupted = partialQuorumText(document.rows.slice(0, 1), 4).split("\n");
+    const interrupted = formatPartialSweep(document.rows.slice(0, 1), 4).split("\n");
     expect(interrupted).toHaveLength(5);
     expect(interrupted[3]).toBe("1 of 4 settings were measured: too few for advice");
     const [name] = fs.readdirSync(out).filter((file) => file.endsWith(".json"));
@@ -145,7 +145,7 @@ describe("a sweep over quorums", () => {
 
   test("leaves open what so few operations cannot tell", async () => {
     const level = ["--read-level", "ONE", "--write-level", "ONE", "--latency", "lnkd-disk"];
-    const ask = (...wish: string[]) => cli("quorum", ...SMALL, ...level, ...wish, "--json");
+    const ask = (...limits: string[]) => cli("quorum", ...SMALL, ...level, ...limits, "--json");
     const [row] = JSON.parse((await ask()).out).rows;
     const { readLatencyNs: read, writeLatencyNs: write, staleReadFraction } = row;
     for (const { p50, p99, p99Interval } of [read, write]) {
@@ -160,7 +160,7 @@ describe("a sweep over quorums", () => {
     );
   });
 
-  test("names the nearest setting if nothing fits, and the wish that it breaks", async () => {
+  test("names the nearest setting if nothing fits, and the requirement that it breaks", async () => {
     const where = ["--dc", "a:3,b:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
     const ran = await cli("quorum", ...where, ...SMALL);
     expect(ran.exit).toBe(1);
