@@ -1,5 +1,6 @@
 // Opens the journal in the output folder of a benchmark, so that an interrupted one can continue.
 
+import path from "node:path";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { hashCode } from "../plan/user-modules.ts";
@@ -73,9 +74,11 @@ export class Resume {
   }
 
   #close(): void {
-    const { journal } = this.#open;
+    const { journal, out } = this.#open;
     try {
-      const isNeeded = !this.#isFinished && journal.listRows().length > 0;
+      // Without the journal, the partial result of a first run would block the folder.
+      const hasResult = nodeFileSystem.existsSync(path.join(out, "result.json"));
+      const isNeeded = !this.#isFinished && (hasResult || journal.listRows().length > 0);
       if (this.#isTemporary && !isNeeded) journal.remove(nodeFileSystem);
     } finally {
       journal.close();
