@@ -17,7 +17,7 @@ export const KEEP = [
 /** Returns the folder for all data. Throws UsageError as `checkFolder` does. */
 export function dataFolder(
   context: WarningSink,
-  { keep, dir }: { readonly keep?: string; readonly dir?: string },
+  { keep, dir }: { readonly keep?: string | undefined; readonly dir?: string | undefined },
 ): string {
   if (keep === undefined) return checkDataFolder(context, "--dir", dir);
   if (dir === undefined) return path.resolve(keep);

@@ -148,7 +148,8 @@ async function measure<Details>(
   const canResume = resume !== undefined && result.partial && result.rows.length > 0;
   const outcome = { result, details, isInterrupted, failures, canResume };
   // A result without rows would only keep the next attempt out of the folder.
-  const isEmpty = result.rows.length === 0 && (isInterrupted || failures.length > 0);
+  const isEmpty =
+    result.rows.length === 0 && (result.partial || isInterrupted || failures.length > 0);
   if (out === undefined || isEmpty) return outcome;
   try {
     const { saveReport } = await import("./save-report.ts");

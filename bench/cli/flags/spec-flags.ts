@@ -4,6 +4,10 @@ import { type Command, Option } from "commander";
 import { type Field, type Spec, specName } from "../../spec/fields.ts";
 
 export const DRY_RUN = ["--dry-run", "print the plan and an estimate of its duration"] as const;
+export const KEEP = [
+  "--keep <dir>",
+  "keep the filled stores there, and reuse matching ones",
+] as const;
 export const SAVE = ["--save <file>", "save the command as an experiment file"] as const;
 
 /** Collects the values of a flag that is given several times. */
@@ -21,8 +25,11 @@ export function addFields(command: Command, fields: readonly Field[]): Command {
   return command;
 }
 
-/** Returns the fields that the command line has, without defaults. */
+/** Returns the fields that the command line has, without defaults. Its order is that of factors. */
 export function readSpec(command: Command, fields: readonly Field[]): Spec {
-  const given = fields.map(specName).filter((name) => command.getOptionValueSource(name) === "cli");
+  const names = fields.map(specName);
+  const given = Object.keys(command.opts()).filter((name) => {
+    return names.includes(name) && command.getOptionValueSource(name) === "cli";
+  });
   return Object.fromEntries(given.map((name) => [name, command.getOptionValue(name)]));
 }

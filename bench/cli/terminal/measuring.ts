@@ -19,12 +19,21 @@ import { type DisplayOptions, ProgressDisplay } from "./progress-display.ts";
 export interface MeasuringCommand<Details> extends DisplayOptions {
   /** The folder for the report; undefined for none. */
   readonly out: string | undefined;
-  /** @param terminal prints above the progress, for answers that come while others are measured */
-  prepare(session: Session, terminal: CliContext): ReturnType<Method<Details>>;
+  /**
+   * @param terminal prints above the progress, for answers that come while others are measured
+   * @param save handles `--save` at once, instead of after the preparation
+   */
+  prepare(
+    session: Session,
+    terminal: CliContext,
+    save: () => Promise<void>,
+  ): ReturnType<Method<Details>>;
   /** Receives each event after the display has. */
   onEvent?(event: BenchEvent, display: ProgressDisplay): void;
   /** Prints the outcome. Returns the exit code of its verdict, which counts if nothing has failed. */
   print(outcome: Outcome<Details>): Exit | Promise<Exit>;
+  /** Whether the verdict counts even if rows have failed. Default: false. */
+  readonly allowsFailedRows?: boolean;
   /** Whether the path of the report goes to standard output, unless that is JSON. Default: false. */
   readonly printsReportPath?: boolean;
   /** The arguments that continue an interrupted benchmark. Default: those of this command. */
@@ -72,8 +81,10 @@ export async function runMeasuringCommand<Details>(
     },
   };
   const method: Method<Details> = async (session) => {
-    const benchmark = await measuring.prepare(session, terminal);
-    await saveCommand(terminal, command);
+    let saving: Promise<void> | undefined;
+    const save = () => (saving ??= saveCommand(terminal, command));
+    const benchmark = await measuring.prepare(session, terminal, save);
+    await save();
     return benchmark;
   };
   try {
@@ -110,7 +121,7 @@ async function conclude<Details>(
     if (measuring.printsReportPath && !isJson) context.out(`report: ${reportFile}\n`);
     else context.warn(`report: ${reportFile}`);
   }
-  const exit = reportFailure(context, outcome) ?? verdict;
+  const exit = reportFailure(context, outcome, measuring.allowsFailedRows === true) ?? verdict;
   if (canResume) {
     const args = commandWithoutPasswords(measuring.resumeArgs ?? context.argv);
     context.warn(`go on with: ${context.program} ${formatCommand(args)}`);
@@ -122,6 +133,7 @@ async function conclude<Details>(
 function reportFailure(
   { warn }: CliContext,
   { result, failures, isInterrupted }: Outcome<unknown>,
+  allowsFailedRows: boolean,
 ): Exit | undefined {
   // The cause comes last, where the user looks first.
   for (const failure of failures.toReversed()) warn(failureOf(failure).line);
@@ -130,7 +142,7 @@ function reportFailure(
     warn("interrupted: the result is partial");
     return Exit.interrupted;
   }
-  const reason = describeFailedRows(result);
+  const reason = allowsFailedRows ? undefined : describeFailedRows(result);
   if (reason === undefined) return undefined;
   warn(reason);
   return Exit.failed;
