@@ -298,7 +298,7 @@ const COMMON: Readonly<Record<string, readonly string[]>> = {
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
     ...["--clients", "--durability", "--like", "--trace", "--need", "--engines", "--seconds"],
-    ...["--try", "--save", "--out", "--json"],
+    ...["--try", "--dry-run", "--save", "--out", "--json"],
   ],
   engines: [
     ...["--engines", "--suite", "--benchmarks", "--records", "--value", "--durability"],

@@ -1,24 +1,23 @@
-// For tests of what a comparison makes of its starts: only the first start of each engine is a real
-// one, since each takes a process and a second. `test/trials.test.ts` has real ones.
+// For tests of what a comparison makes of its trials: only the first round is a real one, since each
+// trial takes a process and a second. test/bench/methods/choose/trials.test.ts has real ones.
 
 import { vi } from "vitest";
-import { SideBySide } from "../../bench/methods/choose/trials.ts";
-import { systemClock } from "../../engines/storage/machine.ts";
+import { listRemaining, SideBySide } from "../../bench/methods/choose/trials.ts";
+import { stopAfter } from "../../bench/run/scheduler.ts";
 
-/** Later starts repeat the figures of the first, until `vi.restoreAllMocks`. */
+/** Later rounds repeat the samples of the first, until `vi.restoreAllMocks`. Each counts as 1 s. */
 export function repeatFirstStarts(): void {
-  const { start } = SideBySide.prototype;
-  const now = systemClock.now.bind(systemClock);
-  let passedNs = 0;
-  vi.spyOn(systemClock, "now").mockImplementation(() => now() + passedNs);
-  vi.spyOn(SideBySide.prototype, "start").mockImplementation(async function (this: SideBySide) {
-    passedNs += 1e9;
-    if (this.records.some(({ starts }) => starts.length === 0)) return start.call(this);
-    for (const { starts } of this.records) {
-      const rows = [...starts[0]!.rows].map(([name, row]) => {
-        return [name, { ...row, run: starts.length + 1 }] as const;
-      });
-      starts.push({ ...starts[0]!, rows: new Map(rows) });
+  const { runRounds } = SideBySide.prototype;
+  const spy = vi.spyOn(SideBySide.prototype, "runRounds");
+  spy.mockImplementation(async function (this: SideBySide, rule) {
+    await runRounds.call(this, stopAfter(1));
+    for (let rounds = 1; rule({ rounds, roundMs: 1000 }) > 0; rounds++) {
+      for (const { starts } of listRemaining(this.records)) {
+        const rows = [...starts[0]!.rows].map(([name, row]) => {
+          return [name, { ...row, run: starts.length + 1 }] as const;
+        });
+        starts.push({ ...starts[0]!, rows: new Map(rows) });
+      }
     }
   });
 }

@@ -21,7 +21,7 @@ import { gapsOf } from "../../publish/soundness.ts";
 import { checkFolder, resultFile } from "../../system/folders.ts";
 import { Exit, oneOf, parseList, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
-import { endProgress, progressOn } from "./choose/side-by-side-run.ts";
+import { ProgressDisplay } from "../terminal/progress-display.ts";
 
 const EXAMPLE = `
 Examples:
@@ -154,9 +154,15 @@ function writeSite(
     site.addNotice(noticed, { at, ...(by && { by }), reason, ...correction });
   }
   const isWhole = added.length === 0 && taken === undefined;
-  const progress = progressOn(context);
-  const count = site.build(isWhole, (part, all) => isWhole && progress("reading", part / all));
-  endProgress(context);
+  const display = new ProgressDisplay(context, { isQuiet: !isWhole });
+  let count: number;
+  try {
+    count = site.build(isWhole, (done, all) => {
+      display.showStatus(`read ${done} of ${all} results`, done / all);
+    });
+  } finally {
+    display.clear();
+  }
   const pages = [...added, ...(noticed === undefined ? [] : [{ address: noticed }])].map(
     ({ address }) => ({ address, page: path.join(to, resultPath(address)) }),
   );

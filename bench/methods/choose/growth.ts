@@ -2,6 +2,7 @@
 // gives a second point of each.
 
 import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
+import { stopAfter } from "../../run/scheduler.ts";
 import { rowOf } from "./choice.ts";
 import { estimateGrowth, type SizedRows } from "./growth-slopes.ts";
 import { type EngineRecord, SideBySide, type SideBySideOptions } from "./trials.ts";
@@ -11,7 +12,7 @@ export const SMALLER_SHARE = 1 / 4;
 /** With less data, what a process needs by itself varies by more than the data add. */
 export const GROWTH_DATA_BYTES_MIN = 128 * 2 ** 20;
 
-/** Measured starts on the smaller store. With two, Student's t makes every range useless. */
+/** Measured trials on the smaller store. With two, Student's t makes every range useless. */
 export const GROWTH_STARTS = 3;
 
 export function listStartRows(records: readonly EngineRecord[], workload: string): ChoiceRow[] {
@@ -20,29 +21,27 @@ export function listStartRows(records: readonly EngineRecord[], workload: string
   });
 }
 
-/** Undefined after an interrupt, and if no engine has figures at both sizes. */
+/** Undefined after an interrupt, and if no engine has samples at both sizes. */
 export async function measureGrowth(
   options: SideBySideOptions,
-  whole: SizedRows,
+  full: SizedRows,
 ): Promise<Growth | undefined> {
   const workload = options.workloads[0]!;
   const records = Math.ceil(SMALLER_SHARE * workload.records);
   const engines = options.engines.flatMap(({ kept: _, ...engine }) => {
-    const row = whole.rows.find((each) => each.engine === engine.name);
+    const row = full.rows.find((each) => each.engine === engine.name);
     return row?.diskBytes === undefined || engine.server ? [] : [engine];
   });
-  const run = new SideBySide({
-    ...{ ...options, engines, workloads: [{ ...workload, records }] },
-    onProgress: (what, part) => options.onProgress(`a smaller store: ${what}`, part),
-  });
+  const workloads = [{ ...workload, records }];
+  const run = new SideBySide({ ...options, engines, workloads, stage: "a smaller store" });
   try {
     await run.load();
-    for (let i = 0; i < GROWTH_STARTS && !options.signal.aborted; i++) await run.start();
+    await run.runRounds(stopAfter(GROWTH_STARTS));
   } finally {
     run.close();
   }
-  const dataBytes = Math.round((whole.dataBytes * records) / workload.records);
+  const dataBytes = Math.round((full.dataBytes * records) / workload.records);
   const rows = run.records.map((record) => rowOf(record, workload.name));
   const startRows = listStartRows(run.records, workload.name);
-  return estimateGrowth({ dataBytes, rows, startRows }, whole);
+  return estimateGrowth({ dataBytes, rows, startRows }, full);
 }

@@ -1,20 +1,19 @@
-// Starts engines side by side on stores that stay. Each start of an engine is one sample.
+// Runs engines side by side on stores that last for all their trials. Each trial is one sample.
 //
-//  1. Each engine loads the records once, unless an earlier command has left them. Then it is used
-//     as in a start, which does not count: a store that was only loaded has no free pages and no
-//     dead records, and is faster or slower than it will ever be again.
-//  2. In every start all engines are opened anew on their folders, each after `kill -9`, and run
-//     the first workload in turn, in short slices, then the second.
-//  3. What an engine left for later, it does on its own time at the end of a start. Each workload
-//     has a part of it, by its writes: a sync takes some time however little was written, which
-//     would be most of the time of a short one.
-//  4. Two processes with the same engine and data differ for their whole life. So a start gives one
-//     figure, however many slices it has.
+//  1. Each engine loads the records once, unless an earlier command has left them. A warm-up trial
+//     follows, which does not count: a store that was only loaded has no free pages and no dead
+//     records, and is faster or slower than it will ever be again.
+//  2. A round is one trial of each engine. All are opened anew on their folders, each after
+//     `kill -9`, and run the first workload in short time slices, then the second.
+//  3. An engine does the work that it has deferred on its own time, at the end of a trial. Each
+//     workload is charged a share of it, by its writes: a sync takes some time however little was
+//     written, which would be most of the time of a short workload.
+//  4. Two processes with the same engine and data differ for their entire life. So a trial gives
+//     one value, however many time slices it has.
 
 import path from "node:path";
 import type { Capabilities, Durability, EngineOptions } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { Random } from "../../../workloads/random.ts";
 import { scaleCosts } from "../../measure/costs.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import {
@@ -32,14 +31,27 @@ import type {
   RecordChanges,
   RunWorkload,
 } from "../../plan/planned-run.ts";
+import type { HostContext } from "../../run/context.ts";
 import { sizeOf } from "../../run/data-files.ts";
-import { type StoreAccount, withoutPlan } from "../../run/execute-run.ts";
+import {
+  type ExecuteStart,
+  type RunObserver,
+  type StoreAccount,
+  withoutPlan,
+} from "../../run/execute-run.ts";
+import { createExecutor } from "../../run/executor.ts";
 import type { KeptStore } from "../../run/kept-stores.ts";
-import { Turns } from "../../run/worker/time-slices.ts";
-import { executeApart, groupFor } from "../../run/worker/trial-process.ts";
+import {
+  type Demand,
+  type Scheduler,
+  type StoppingRule,
+  stopAfter,
+  type Trial,
+} from "../../run/scheduler.ts";
+import { groupFor } from "../../run/worker/trial-process.ts";
 import { loadMeasured } from "../../stores/measured-engine.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import { runTogether } from "../engines/compare-engines.ts";
+import { estimateTrialMs, toEstimatedRuns } from "./estimate.ts";
 
 export interface ComparedEngine {
   /** Unique among the engines, for people. */
@@ -52,20 +64,20 @@ export interface ComparedEngine {
   readonly kept?: KeptStore | undefined;
 }
 
-/** Without an end of its own, since a start gives each workload some time. */
+/** Without an end of its own, since a trial gives each workload some time. */
 export interface ComparedWorkload
   extends Omit<RunWorkload, "operations" | "warmupOperations" | "seconds" | "warmupSeconds"> {
   /** Whether it reads records in their order, which some engines cannot. */
   readonly needsScan?: boolean;
 }
 
-/** The time that a start has for each workload. */
+/** The time that a trial has for each workload. */
 export interface StartShape {
   readonly warmupSeconds: number;
   readonly seconds: number;
 }
 
-export interface SideBySideOptions {
+export interface TrialSettings {
   readonly engines: readonly ComparedEngine[];
   /** All run on the same records; those that insert come last. */
   readonly workloads: readonly ComparedWorkload[];
@@ -73,22 +85,24 @@ export interface SideBySideOptions {
   readonly load: PlannedLoad;
   readonly durability: Durability;
   readonly cacheBytes: number;
-  /** Whether each start begins with no page of the files in memory. Default: false. */
+  /** Whether each trial begins with no page of the files in memory. Default: false. */
   readonly cold?: boolean;
   readonly seed: number;
-  /** Folder for the data. */
-  readonly dir: string;
   /** Limits the memory of each engine; the default is no limit. */
   readonly memoryBytes?: number | undefined;
-  /** Ends all engines at once; a start that is under way has no figures. */
-  readonly signal: AbortSignal;
-  /** Called with what is under way, and the part of it that is done. */
-  readonly onProgress: (what: string, part: number) => void;
-  /** Called before each engine is loaded, with the number of those to load, and of those done. */
-  readonly onLoading?: (done: number, all: number) => void;
 }
 
-/** The results of one start of one engine. */
+export interface SideBySideOptions extends TrialSettings {
+  /** Folder for the data. */
+  readonly dir: string;
+  /** Its signal ends all engines at once; a round that is in progress gives no samples. */
+  readonly session: HostContext & { readonly signal: AbortSignal };
+  readonly scheduler: Scheduler;
+  /** Precedes the labels of the progress, as in `proof: trial 2: lsm`. Default: none. */
+  readonly stage?: string;
+}
+
+/** The results of one trial of one engine. */
 export interface StartFigures {
   /** By the name of the workload; those that the engine cannot run are missing. */
   readonly rows: ReadonlyMap<string, Row>;
@@ -106,196 +120,266 @@ export interface EngineRecord {
   changes?: RecordChanges | undefined;
 }
 
+/** Engines are only comparable if they share the same moments, however large their data are. */
+const TOGETHER: Demand = { group: "round", bytes: 0 };
+
+interface EngineTrial extends Trial {
+  readonly record: EngineRecord;
+  /** Present once the trial has reached its end. */
+  sample?: StartFigures;
+}
+
+/** What the progress shows while a trial loads its records, and afterwards. */
+interface Labels {
+  readonly loading: string;
+  readonly running: string;
+}
+
 export class SideBySide {
   readonly records: readonly EngineRecord[];
   readonly #options: SideBySideOptions;
-  readonly #turns: Turns;
-  #starts = 0;
-  #memory: Pick<PlannedRun, "memoryBytes" | "cacheBytes">;
+  readonly #execute: ExecuteStart;
+  #rounds = 0;
+  #memory: Pick<TrialSettings, "memoryBytes" | "cacheBytes">;
 
   constructor(options: SideBySideOptions) {
     this.#options = options;
-    const { memoryBytes, cacheBytes } = options;
-    this.#memory = { cacheBytes, ...(memoryBytes === undefined ? {} : { memoryBytes }) };
-    this.#turns = new Turns(new Random(options.seed).split("turns"));
+    const { session, dir, seed, memoryBytes, cacheBytes } = options;
+    this.#memory = { memoryBytes, cacheBytes };
     this.records = options.engines.map((engine) => ({
-      ...{ engine, starts: [] },
+      engine,
+      starts: [],
       group: engine.server ? undefined : groupFor(memoryBytes, engine.kept),
     }));
+    const findGroup = ({ kept }: PlannedStart) => {
+      return this.records.find((record) => this.#findFolder(record) === kept?.dir)?.group;
+    };
+    this.#execute = createExecutor(session, { dataParent: dir, seed, findGroup });
   }
 
-  /** Engines that still take part. */
-  get #left(): EngineRecord[] {
-    return this.records.filter(({ failure }) => failure === undefined);
-  }
-
+  /** Loads one engine at a time, and gives it its warm-up trial. */
   async load(): Promise<void> {
-    const fresh = this.records.filter(({ engine }) => engine.kept?.isWorn !== true);
+    const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
       const { name, kept } = record.engine;
       record.changes = kept?.changes;
-      if (!fresh.includes(record)) continue;
-      this.#options.onLoading?.(fresh.indexOf(record), fresh.length);
+      if (kept?.isWorn === true) continue;
       const which = `${i + 1} of ${this.records.length}: ${name}`;
-      const used = `starting ${which}`;
-      await this.#run([record], kept?.changes === undefined ? `loading ${which}` : used, used);
+      const running = `warming up ${which}`;
+      const loading = kept?.changes === undefined ? `loading ${which}` : running;
+      trials.push(await this.#createTrial(record, { loading, running }));
     }
+    await this.#options.scheduler.run({ planRound: () => trials });
   }
 
-  /** Starts all engines once more. They all have the figures of this start, or none has. */
-  async start(): Promise<void> {
-    const figures = await this.#startAll();
-    for (const [record, each] of figures) record.starts.push(each);
+  /** Adds samples to the records until the rule ends it. */
+  runRounds(rule: StoppingRule): Promise<void> {
+    return this.#runRounds(this.records, rule, (record, sample) => record.starts.push(sample));
   }
 
   /**
-   * Starts all engines under another limit, which no server has. The figures are no samples of the
-   * engines.
+   * Runs rounds under another memory limit, without servers, which have none. Returns the samples
+   * of the engines that finished all these rounds, and does not add them to the records.
    */
-  async startUnder(
-    memoryBytes: number,
-    cacheBytes: number,
-  ): Promise<ReadonlyMap<string, StartFigures>> {
-    for (const { group } of this.records) group?.limit(memoryBytes);
-    this.#memory = { memoryBytes, cacheBytes };
-    const limited = this.#left.filter(({ engine }) => engine.server === undefined);
-    const figures = await this.#startAll(limited);
-    return new Map([...figures].map(([{ engine }, each]) => [engine.name, each]));
+  async runUnder(
+    memory: { readonly memoryBytes: number; readonly cacheBytes: number },
+    rounds: number,
+  ): Promise<ReadonlyMap<string, readonly StartFigures[]>> {
+    for (const { group } of this.records) group?.limit(memory.memoryBytes);
+    this.#memory = memory;
+    const limited = this.records.filter(({ engine }) => engine.server === undefined);
+    const samples = new Map<string, StartFigures[]>();
+    await this.#runRounds(limited, stopAfter(rounds), ({ engine: { name } }, sample) => {
+      samples.set(name, [...(samples.get(name) ?? []), sample]);
+    });
+    return new Map([...samples].filter(([, { length }]) => length === rounds));
+  }
+
+  estimateRoundMs(): number {
+    const { shape, workloads } = this.#options;
+    return listRemaining(this.records).length * estimateTrialMs(shape, workloads.length);
   }
 
   close(): void {
     for (const { group } of this.records) group?.close();
   }
 
-  #startAll(records = this.#left): Promise<ReadonlyMap<EngineRecord, StartFigures>> {
-    this.#starts++;
-    for (const record of this.records) record.changes ??= { inserted: 0, deleted: 0 };
-    return this.#run(records, `start ${this.#starts} of each engine`);
-  }
-
-  /**
-   * An error ends the part of its engine only. Empty after an interrupt.
-   *
-   * @param measured what it is once the records are loaded
-   */
-  async #run(
+  async #runRounds(
     records: readonly EngineRecord[],
-    what: string,
-    measured = what,
-  ): Promise<ReadonlyMap<EngineRecord, StartFigures>> {
-    const { signal, onProgress } = this.#options;
-    const figures = new Map<EngineRecord, StartFigures>();
-    if (signal.aborted) return figures;
-    const parts = records.map(() => 0);
-    onProgress(what, 0);
-    const running = records.map((record, i) => {
-      const progress = this.#progressOf([what, measured], (said, part) => {
-        parts[i] = part;
-        onProgress(said, parts.reduce((sum, each) => sum + each, 0) / parts.length);
-      });
-      return [record, this.#rowsOf(record, progress, (each) => figures.set(record, each))] as const;
-    });
-    await runTogether(new Map(running), {
-      onEnded: () => {},
-      onFailure: (record, { message }) => {
-        if (!signal.aborted) record.failure = message;
+    rule: StoppingRule,
+    onSample: (record: EngineRecord, sample: StartFigures) => void,
+  ): Promise<void> {
+    const { scheduler, session } = this.#options;
+    await scheduler.run({
+      rule,
+      planRound: () => {
+        this.#rounds++;
+        const trials = listRemaining(records).map(async (record) => {
+          record.changes ??= { inserted: 0, deleted: 0 };
+          const label = `trial ${this.#rounds}: ${record.engine.name}`;
+          const trial = await this.#createTrial(record, { loading: label, running: label });
+          return Object.assign(trial, { demand: TOGETHER });
+        });
+        return Promise.all(trials);
+      },
+      onRound: (results) => {
+        // Samples are compared in pairs, so an interrupted round counts for no engine.
+        if (session.signal.aborted) return;
+        for (const { trial } of results) if (trial.sample) onSample(trial.record, trial.sample);
       },
     });
-    return signal.aborted ? new Map() : figures;
   }
 
-  async *#rowsOf(
-    record: EngineRecord,
-    progress: RunProgress,
-    onEnd: (figures: StartFigures) => void,
+  async #createTrial(record: EngineRecord, labels: Labels): Promise<EngineTrial> {
+    const { engine, changes } = record;
+    const { shape, stage } = this.#options;
+    record.supports = await findCapabilities(engine);
+    const runs = await planTrialRuns({ ...this.#options, ...this.#memory }, engine, this.#rounds);
+    const kept = { ...engine.kept, dir: this.#findFolder(record), ...(changes && { changes }) };
+    const trial: EngineTrial = {
+      record,
+      runs: toEstimatedRuns(runs, shape, changes !== undefined),
+      execute: (observer) => {
+        const progress = labelPhases(observer.progress, labels, stage);
+        return this.#executeTrial(trial, { runs, isSample: true, kept }, { ...observer, progress });
+      },
+    };
+    return trial;
+  }
+
+  /** An error excludes only its own engine from the rest of the comparison. */
+  async *#executeTrial(
+    trial: EngineTrial,
+    planned: PlannedStart,
+    observer: RunObserver,
   ): AsyncGenerator<Row, void, undefined> {
-    const { signal, dir } = this.#options;
-    const start = await this.#plan(record);
+    const { record } = trial;
     const rows: Row[] = [];
     let account: StoreAccount | undefined;
-    const onKept = (told: StoreAccount) => {
-      account = told;
+    const onKept = (reported: StoreAccount) => {
+      account = reported;
     };
-    const apart = { turns: this.#turns, dataParent: dir, group: record.group };
-    for await (const row of executeApart(start, { signal, progress, onKept }, apart)) {
-      if (row.invalid) throw new InvalidRowError(row);
-      rows.push({ ...withoutPlan(row), engine: record.engine.name });
-      yield row;
+    try {
+      for await (const measured of this.#execute(planned, { ...observer, onKept })) {
+        if (measured.invalid) throw new InvalidRowError(measured);
+        const row = { ...withoutPlan(measured), engine: record.engine.name };
+        rows.push(row);
+        yield row;
+      }
+      const { inserted, deleted } = account!;
+      record.changes = { inserted, deleted };
+      // The folder also has the files that an engine does not count in its own statistics.
+      const diskBytes = record.engine.server ? undefined : sizeOf(planned.kept!.dir);
+      trial.sample = toSample(rows, account!, diskBytes);
+    } catch (error) {
+      if (!observer.signal.aborted) record.failure = (error as Error).message;
     }
-    const { openMs, inserted, deleted } = account!;
-    record.changes = { inserted, deleted };
-    // The folder also has the files that an engine does not count in its own statistics.
-    const diskBytes = record.engine.server ? undefined : sizeOf(start.kept!.dir);
-    const whole = rows.map((row) => {
-      const files = diskBytes !== undefined && {
-        reopenMs: openMs,
-        stats: { ...row.stats, diskBytes },
-      };
-      return [row.benchmark, { ...withPart(row, account!), ...files }] as const;
-    });
-    onEnd({ rows: new Map(whole) });
   }
 
-  async #plan(record: EngineRecord): Promise<PlannedStart> {
-    const { workloads, shape, dir, durability, load, seed } = this.#options;
-    const { changes } = record;
-    const { name, engine, settings: engineSettings, server } = record.engine;
-    const { supports } = server ?? (await loadMeasured(engine));
-    const target = server === undefined ? "engine" : "store";
-    const memory = server === undefined ? this.#memory : { cacheBytes: this.#memory.cacheBytes };
-    record.supports = supports;
-    const isCold = this.#options.cold === true && supports.persistent;
-    const possible = workloads.filter(({ needsScan }) => needsScan !== true || supports.scan);
-    const runs = possible.map(({ needsScan: _, ...workload }, index) => {
-      // The first of several would warm up the code for the others.
-      const more = index === 0 && possible.length > 1 ? shape.seconds : 0;
-      return {
-        ...({ target, engine, engineSettings, durability, ...load } as const),
-        ...(server && { store: server.store, isJudged: false }),
-        ...{ index, repeat: this.#starts, seed: seed + this.#starts, ...memory },
-        ...({ faults: [], finds: "as-left" } as const),
-        isUnsettled: index > 0,
-        ...(isCold && { cold: true }),
-        workload: {
-          ...{ ...workload, operations: 0, warmupOperations: 0, seconds: shape.seconds },
-          warmupSeconds: isCold ? 0 : shape.warmupSeconds + more,
-        },
-      };
-    });
+  #findFolder(record: EngineRecord): string {
+    const { name, kept } = record.engine;
     const plain = name.replaceAll(/[^\w.-]+/g, "_");
     // With its settings a name can be longer than that of a file.
-    const folder = path.join(dir, plain.length > 200 ? `${this.records.indexOf(record)}` : plain);
-    const { kept = { dir: folder } } = record.engine;
-    return { runs, isSample: true, kept: { ...kept, ...(changes && { changes }) } };
-  }
-
-  /** Tells the part that is done of the records while they are loaded, and then of the time. */
-  #progressOf(
-    [loading, measured]: readonly [string, string],
-    tell: (what: string, part: number) => void,
-  ): RunProgress {
-    const { shape, workloads } = this.#options;
-    let [ended, part, what] = [0, 0, loading];
-    return {
-      begin(_label, isTimed) {
-        part = ended / workloads.length;
-        what = isTimed ? measured : loading;
-        tell(what, part);
-      },
-      update({ finished, total, elapsedNs }) {
-        const ofRun = Math.min(1, elapsedNs / 1e9 / shape.seconds);
-        part = total > 0 ? finished / total : (ended + ofRun) / workloads.length;
-        tell(what, part);
-      },
-      end(row) {
-        if (row !== undefined) ended++;
-      },
-      leftOut: (line) => tell(line, part),
-    };
+    const folder = plain.length > 200 ? `${this.records.indexOf(record)}` : plain;
+    return kept?.dir ?? path.join(this.#options.dir, folder);
   }
 }
 
-/** The rows of a result: those of each engine by workload, in this order, and start. */
+/** The engines that have not failed. */
+export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] {
+  return records.filter(({ failure }) => failure === undefined);
+}
+
+async function findCapabilities({ engine, server }: ComparedEngine): Promise<Capabilities> {
+  return (server ?? (await loadMeasured(engine))).supports;
+}
+
+/** Plans one run for each workload that the engine supports. @param round 0 for the warm-up */
+async function planTrialRuns(
+  settings: TrialSettings,
+  compared: ComparedEngine,
+  round: number,
+): Promise<PlannedRun[]> {
+  const { workloads, shape, durability, load, seed, cacheBytes, memoryBytes } = settings;
+  const { engine, settings: engineSettings, server } = compared;
+  const supports = await findCapabilities(compared);
+  const isCold = settings.cold === true && supports.persistent;
+  const possible = workloads.filter(({ needsScan }) => needsScan !== true || supports.scan);
+  return possible.map(({ needsScan: _, ...workload }, index) => {
+    // The first of several would warm up the code for the others.
+    const extraSeconds = index === 0 && possible.length > 1 ? shape.seconds : 0;
+    return {
+      target: server === undefined ? "engine" : "store",
+      engine,
+      engineSettings,
+      durability,
+      ...load,
+      ...(server && { store: server.store, isJudged: false }),
+      index,
+      repeat: round,
+      seed: seed + round,
+      cacheBytes,
+      ...(server === undefined && memoryBytes !== undefined && { memoryBytes }),
+      faults: [],
+      finds: "as-left",
+      isUnsettled: index > 0,
+      ...(isCold && { cold: true }),
+      workload: {
+        ...workload,
+        operations: 0,
+        warmupOperations: 0,
+        seconds: shape.seconds,
+        warmupSeconds: isCold ? 0 : shape.warmupSeconds + extraSeconds,
+      },
+    };
+  });
+}
+
+/** The runs of the first round, for a dry run. The number of rounds depends on their results. */
+export async function planFirstRound(settings: TrialSettings): Promise<PlannedRun[]> {
+  const trials = settings.engines.map((engine) => planTrialRuns(settings, engine, 1));
+  return (await Promise.all(trials)).flat();
+}
+
+/**
+ * Reports a trial as one phase, or as two if it loads. Its rows are not shown: a single one means
+ * little, and `start` has hundreds.
+ */
+function labelPhases(
+  progress: RunProgress,
+  labels: Labels,
+  stage: string | undefined,
+): RunProgress {
+  let current: string | undefined;
+  const begin = (label: string) => {
+    if (label === current) return;
+    current = label;
+    progress.begin(stage === undefined ? label : `${stage}: ${label}`, label === labels.running);
+  };
+  begin(labels.loading);
+  return {
+    ...progress,
+    begin: (_label, isMeasured) => begin(isMeasured ? labels.running : labels.loading),
+    end: () => {},
+  };
+}
+
+function toSample(
+  rows: readonly Row[],
+  account: StoreAccount,
+  diskBytes: number | undefined,
+): StartFigures {
+  const complete = rows.map((row) => {
+    const files = diskBytes !== undefined && {
+      reopenMs: account.openMs,
+      stats: { ...row.stats, diskBytes },
+    };
+    return [row.benchmark, { ...withPart(row, account), ...files }] as const;
+  });
+  return { rows: new Map(complete) };
+}
+
+/** The rows of a result: those of each engine by workload, in this order, and trial. */
 export function resultRows(records: readonly EngineRecord[], workloads: readonly string[]): Row[] {
   return records.flatMap(({ starts }) =>
     workloads.flatMap((name) => starts.flatMap(({ rows }) => rows.get(name) ?? [])),

@@ -8,7 +8,7 @@
 //     before the first of them is seen (Stein, "A two-sample test for a linear hypothesis whose
 //     power is independent of the variance", 1945).
 //
-// Rates include the compactions that writes have left (starts.ts).
+// Rates include the compactions that writes have left (trials.ts).
 
 import type { EngineOptions, EngineProfile } from "../../../engines/engine.ts";
 import {
@@ -23,7 +23,8 @@ import type { Choice, ChoiceRow, StartsNeeded } from "../../../reports/model/cho
 import { compactionLeftText, formatBytes } from "../../../reports/text/format.ts";
 import { engineSettingText } from "../../system/quantity.ts";
 import { choiceOf, samplesOf } from "./choice.ts";
-import { type MeasureOptions, measure, STARTS_MIN, type Starts } from "./measure.ts";
+import { STARTS_MIN } from "./estimate.ts";
+import { type MeasureOptions, measure, type Rounds } from "./measure.ts";
 import { type Lead, toLead, toStartsNeeded } from "./ordering.ts";
 import type { Wish } from "./requirements.ts";
 import type { ComparedEngine, EngineRecord } from "./trials.ts";
@@ -36,7 +37,7 @@ const ERROR = 0.005;
 export const FOUND_FROM = 1.15;
 export const PROOF_STARTS_MAX = 24;
 /** Two stores with fewer starts say little about their noise. A clear lead ends it at half. */
-const PROOF_STARTS_MIN = 8;
+export const PROOF_STARTS_MIN = 8;
 /** The share of the proofs that shall find a true gain of `FOUND_FROM`. */
 const PROOF_POWER = 0.95;
 /** The part of the time that is for the profiles; the rest is for the proof. */
@@ -44,7 +45,8 @@ export const PROFILES_SHARE = 2 / 3;
 
 type Stage = "profiles" | "proof";
 
-export interface Trial extends Pick<MeasureOptions, "seconds" | "clock" | "signal" | "onPlan"> {
+export interface TuningTask extends Pick<MeasureOptions, "seconds"> {
+  readonly signal: AbortSignal;
   /** The engine with its defaults, and the settings that the user gave. */
   readonly base: ComparedEngine;
   readonly profiles: readonly EngineProfile[];
@@ -54,7 +56,7 @@ export interface Trial extends Pick<MeasureOptions, "seconds" | "clock" | "signa
   withStores<T>(
     stage: Stage,
     engines: readonly ComparedEngine[],
-    use: (run: Starts) => Promise<T>,
+    use: (run: Rounds) => Promise<T>,
   ): Promise<T>;
 }
 
@@ -86,7 +88,7 @@ export interface Round {
 export interface Noise {
   /** The standard deviation of the logarithm of a rate, without drift; 0.05 is about 5 %. */
   readonly deviation: number;
-  /** The time of a trial that finds a gain of `FOUND_FROM` in spite of that. */
+  /** The time of a tuning that finds a gain of `FOUND_FROM` in spite of that. */
   readonly secondsNeeded: number;
 }
 
@@ -104,14 +106,14 @@ export interface Tuning {
 type Entry = Pick<Candidate, "profiles" | "settings" | "why">;
 
 /** Undefined after an interrupt that came before every store had been started twice. */
-export async function tune(trial: Trial): Promise<Tuning | undefined> {
-  const { base, profiles, seconds, signal } = trial;
+export async function tune(task: TuningTask): Promise<Tuning | undefined> {
+  const { base, profiles, seconds, signal } = task;
   const defaults = { profiles: [], settings: base.settings, why: "what the others must beat" };
   const entries = profiles.map(({ name, why, settings }) => {
     return { profiles: [name], why, settings: { ...base.settings, ...settings } };
   });
   const plan = { seconds: PROFILES_SHARE * seconds, startsMin: STARTS_MIN };
-  const tried = await measureRound(trial, "profiles", [defaults, ...entries], plan);
+  const tried = await measureRound(task, "profiles", [defaults, ...entries], plan);
   if (tried === undefined) return undefined;
   if (signal.aborted) return { verdict: "not-proved", tried };
   if (tried.candidates[0]!.failure !== undefined) return { verdict: "failed", tried };
@@ -121,7 +123,7 @@ export async function tune(trial: Trial): Promise<Tuning | undefined> {
   const startsMin = countProofStarts(tried.noise.deviation, PROOF_STARTS_MIN, PROOF_STARTS_MAX);
   const again = { seconds: seconds - plan.seconds, startsMin };
   const prove = (chosen: readonly Candidate[]) => {
-    return measureRound(trial, "proof", [defaults, combine(chosen, trial)], again);
+    return measureRound(task, "proof", [defaults, combine(chosen, task)], again);
   };
   let proof = await prove(winners);
   // Settings that work alone may contradict each other.
@@ -207,7 +209,7 @@ function changesOf(candidates: readonly Candidate[], profiles: readonly EnginePr
   return Object.assign({}, ...chosen.map(({ settings }) => settings));
 }
 
-function combine(winners: readonly Candidate[], { base, profiles }: Trial): Entry {
+function combine(winners: readonly Candidate[], { base, profiles }: TuningTask): Entry {
   return {
     profiles: winners.flatMap((each) => each.profiles),
     settings: { ...base.settings, ...changesOf(winners, profiles) },
@@ -223,26 +225,26 @@ export function settingWords(settings: Settings): string[] {
 }
 
 async function measureRound(
-  trial: Trial,
+  task: TuningTask,
   stage: Stage,
   entries: readonly Entry[],
   plan: Pick<MeasureOptions, "seconds" | "startsMin">,
 ): Promise<Round | undefined> {
-  const { engine } = trial.base;
+  const { engine } = task.base;
   const engines = entries.map(({ settings }) => {
     return { name: [engine, ...settingWords(settings)].join(" "), engine, settings };
   });
-  const { records, errorShare, startSeconds } = await trial.withStores(stage, engines, (run) => {
+  const { records, errorShare, startSeconds } = await task.withStores(stage, engines, (run) => {
     return measure(run, {
-      ...{ ...trial, ...plan },
-      isDecided: (all, share) => roundOf(trial, entries, all, share).candidates.every(isDecided),
+      ...plan,
+      isDecided: (all, share) => roundOf(task, entries, all, share).candidates.every(isDecided),
     });
   });
   const left = records.filter(({ failure }) => failure === undefined);
   if (left.some(({ starts }) => starts.length < 2)) return undefined;
-  const samples = samplesOf(records, trial.workload);
+  const samples = samplesOf(records, task.workload);
   const timeShare = stage === "profiles" ? PROFILES_SHARE : 1 - PROFILES_SHARE;
-  const round = roundOf(trial, entries, records, errorShare, startSeconds / timeShare);
+  const round = roundOf(task, entries, records, errorShare, startSeconds / timeShare);
   if (samples.size < 2) return round;
   const deviation = Math.sqrt(poolNoise(samples.values()).ofDifference.variance / 2);
   return { ...round, noise: noiseOf(deviation, startSeconds, samples.size) };
@@ -269,7 +271,7 @@ function isDecided({ gain, wishes = [] }: Candidate): boolean {
 
 /** @param startSeconds how much of `--seconds` one more start of this stage takes */
 function roundOf(
-  { workload, wishes }: Trial,
+  { workload, wishes }: TuningTask,
   entries: readonly Entry[],
   records: readonly EngineRecord[],
   errorShare: number,

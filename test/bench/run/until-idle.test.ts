@@ -6,10 +6,12 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { SideBySide } from "../../../bench/methods/choose/trials.ts";
+import { stopAfter } from "../../../bench/run/scheduler.ts";
 import { settle } from "../../../bench/run/settle.ts";
 import { debtBytesOf, untilIdle } from "../../../bench/run/until-idle.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { memoryModule } from "../../../engines/memory/memory.ts";
+import { createHost } from "../../support/side-by-side.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const MB = 1e6;
@@ -176,11 +178,11 @@ test("no engine is measured while it has to compact what it has loaded or recove
     shape: { warmupSeconds: 0, seconds: 0.05 },
     load: { clients: 1, offer: { kind: "closed" } },
     ...{ durability: "os", cacheBytes: 2 ** 20, seed: 1, dir },
-    ...{ signal: new AbortController().signal, onProgress: () => {} },
+    ...createHost(),
   });
   try {
     await run.load();
-    await run.start();
+    await run.runRounds(stopAfter(1));
   } finally {
     run.close();
   }

@@ -1,98 +1,15 @@
-// Measures the settings of a sweep for `quorum` and `start`, and prints them as a table.
+// Prints the settings of a sweep as a table, for `quorum` and `start`.
 
-import os from "node:os";
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
-import type { Result, Row } from "../../../../reports/model/result.ts";
+import type { Result } from "../../../../reports/model/result.ts";
 import {
   alignCells,
-  formatCount,
   formatDuration,
   formatNanoseconds,
   formatPercent,
   formatRate,
 } from "../../../../reports/text/format.ts";
-import type { RunProgress } from "../../../measure/progress.ts";
-import { InvalidRowError } from "../../../measure/result.ts";
 import type { Advice } from "../../../methods/quorum/advice.ts";
-import type { PlannedRun } from "../../../plan/planned-run.ts";
-import { checkCanBeCold } from "../../../run/cold.ts";
-import { createRunExecutor } from "../../../run/executor.ts";
-import { runPlan } from "../../../run/run-plan.ts";
-import { checkDataFolder } from "../../../system/folders.ts";
-import type { CliContext } from "../../context.ts";
-import { StatusLine } from "../../terminal/status-line.ts";
-
-interface MeasuredQuorums {
-  /** Rows by index of the run; undefined for a run that did not start or gave no row. */
-  readonly rows: readonly (Row | undefined)[];
-  /** The error that ended the sweep early, except for an interrupt. */
-  readonly failure?: unknown;
-}
-
-/** The first failure ends the sweep, since incomplete results do not answer the question. */
-export async function measureQuorums(
-  context: CliContext,
-  runs: readonly PlannedRun[],
-  signal: AbortSignal,
-): Promise<MeasuredQuorums> {
-  const isVirtual = runs[0]!.target === "sim";
-  const dataParent = isVirtual ? "" : checkDataFolder(context, "--dir", undefined);
-  if (runs[0]!.cold) checkCanBeCold(dataParent);
-  const rows: (Row | undefined)[] = runs.map(() => undefined);
-  const status = new StatusLine(context);
-  const progressOf = progressOn(status, runs);
-  const execute = createRunExecutor(context, { dataParent });
-  const turns = runs.map((run) => ({
-    isVirtual,
-    run: async () => {
-      const row = await execute(run, { signal, progress: progressOf(run) });
-      if (row.invalid) throw new InvalidRowError(row);
-      rows[run.index] = row;
-    },
-  }));
-  try {
-    return {
-      rows,
-      ...(await runPlan(turns, { signal, virtualAtOnce: os.availableParallelism() })),
-    };
-  } finally {
-    status.clear();
-  }
-}
-
-/** Shows the progress of all runs, since those in virtual time run concurrently. */
-function progressOn(status: StatusLine, runs: readonly PlannedRun[]) {
-  const total = runs.reduce((sum, { workload }) => sum + workload.operations, 0);
-  /** Number of finished operations by run. */
-  const finished = new Map<number, number>();
-  let ended = 0;
-  const text = () => {
-    const done = [...finished.values()].reduce((sum, count) => sum + count, 0);
-    const operations = `${formatCount(done)} of ${formatCount(total)} operations`;
-    return `${ended} of ${runs.length} settings measured, ${operations}`;
-  };
-  return ({ index, workload }: PlannedRun): RunProgress => {
-    let isTimed = false;
-    return {
-      begin: (_label, timed) => {
-        isTimed = timed;
-      },
-      update: (progress) => {
-        if (isTimed) finished.set(index, progress.finished);
-        status.show(text);
-      },
-      end: (row) => {
-        if (row === undefined) return;
-        finished.set(index, workload.operations);
-        ended++;
-        status.show(text, true);
-      },
-      leftOut: () => {},
-    };
-  };
-}
-
-// The table and the advice below it
 
 interface Column {
   readonly name: string;

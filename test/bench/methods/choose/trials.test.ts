@@ -12,10 +12,11 @@ import {
   type SideBySideOptions,
 } from "../../../../bench/methods/choose/trials.ts";
 import { sizeOf } from "../../../../bench/run/data-files.ts";
-import { systemClock } from "../../../../engines/storage/machine.ts";
+import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import { hasGnuDd, hasProc } from "../../../skips/skips.ts";
+import { createHost } from "../../../support/side-by-side.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-side-"));
 const CHURN = {
@@ -32,16 +33,20 @@ const OPTIONS: SideBySideOptions = {
   shape: { warmupSeconds: 0.1, seconds: 0.2 },
   load: { clients: 4, offer: { kind: "closed" } },
   ...{ durability: "os", cacheBytes: 2 ** 20, seed: 1 },
-  ...{ dir, signal: new AbortController().signal, onProgress: () => {} },
+  dir,
+  ...createHost(),
 };
 let run: SideBySide;
-const told = new Set<string>();
+const labels: string[] = [];
+
+function recordLabels(into: string[]) {
+  return createHost({ emit: (event) => event.type === "phase-start" && into.push(event.label) });
+}
 
 beforeAll(async () => {
-  run = new SideBySide({ ...OPTIONS, onProgress: (what) => told.add(what) });
+  run = new SideBySide({ ...OPTIONS, ...recordLabels(labels) });
   await run.load();
-  await run.start();
-  await run.start();
+  await run.runRounds(stopAfter(2));
 });
 afterAll(() => {
   run.close();
@@ -79,7 +84,7 @@ test("every start finds what two threads have inserted at different speeds", asy
     load: { clients: 3, cores: 2, offer: { kind: "closed" } },
   });
   await shared.load();
-  await shared.start();
+  await shared.runRounds(stopAfter(1));
   shared.close();
   const { perOperation } = shared.records[0]!.starts[0]!.rows.get("mix")!;
   const read = perOperation.find(({ operation }) => operation === "READ");
@@ -96,7 +101,7 @@ test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () 
   const load = { ...OPTIONS.load, waitForCompactions: true };
   const cold = new SideBySide({ ...OPTIONS, engines, load, cold: true });
   await cold.load();
-  await cold.start();
+  await cold.runRounds(stopAfter(1));
   cold.close();
   const rows = cold.records.map(({ starts }) => starts[0]!.rows.get("mix")!);
   expect(rows.map(({ waitForCompactions }) => waitForCompactions)).toEqual([true, true]);
@@ -106,26 +111,32 @@ test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () 
   ]);
 });
 
-test("progress names the engine that is loaded, and then the start", () => {
-  expect([...told]).toEqual([
-    ...["loading 1 of 3: hashlog", "starting 1 of 3: hashlog", "loading 2 of 3: broken"],
-    ...["loading 3 of 3: memory", "starting 3 of 3: memory"],
-    ...["start 1 of each engine", "start 2 of each engine"],
+test("progress names the engine that is loaded, and then each trial", () => {
+  expect(labels).toEqual([
+    "loading 1 of 3: hashlog",
+    "warming up 1 of 3: hashlog",
+    "loading 2 of 3: broken",
+    "loading 3 of 3: memory",
+    "warming up 3 of 3: memory",
+    "trial 1: hashlog",
+    "trial 1: memory",
+    "trial 2: hashlog",
+    "trial 2: memory",
   ]);
 });
 
 test("records that an earlier command has left are not loaded", async () => {
   const { changes } = run.records[0]!;
   const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isWorn: true };
-  const whats = new Set<string>();
+  const shown: string[] = [];
   const later = new SideBySide({
     ...{ ...OPTIONS, engines: [{ ...OPTIONS.engines[0]!, kept }] },
-    onProgress: (what) => whats.add(what),
+    ...recordLabels(shown),
   });
   await later.load();
-  await later.start();
+  await later.runRounds(stopAfter(1));
   later.close();
-  expect([...whats]).toEqual(["start 1 of each engine"]);
+  expect(shown).toEqual(["trial 1: hashlog"]);
   const { perOperation } = later.records[0]!.starts[0]!.rows.get("mix")!;
   const read = perOperation.find(({ operation }) => operation === "READ");
   expect(read!.returns).toEqual({ OK: read!.count });
@@ -152,7 +163,7 @@ test("the choice has what its schema says, and its text names each engine", asyn
 test("the measurement ends when no engine is left", async () => {
   const lost = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
   const { records } = await measure(lost, {
-    ...{ seconds: 60, clock: systemClock, signal: OPTIONS.signal, onPlan: () => {} },
+    seconds: 60,
     isDecided: () => false,
   });
   lost.close();

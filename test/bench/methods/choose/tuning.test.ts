@@ -4,8 +4,8 @@ import type { EngineRecord } from "../../../../bench/methods/choose/trials.ts";
 import {
   findOutcome,
   PROOF_STARTS_MAX,
-  type Trial,
   type Tuning,
+  type TuningTask,
   tune,
 } from "../../../../bench/methods/choose/tuning.ts";
 import {
@@ -18,6 +18,7 @@ import type { EngineOptions } from "../../../../engines/engine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { makeRow } from "../../../reports/fixture.ts";
+import { createHost } from "../../../support/side-by-side.ts";
 
 type Settings = EngineOptions["settings"];
 
@@ -63,11 +64,12 @@ async function trialIn(world: World) {
   const stop = new AbortController();
   const loads: string[][] = [];
   let [nowNs, starts] = [0, 0];
-  const withStores: Trial["withStores"] = (stage, engines, use) => {
+  const { scheduler } = createHost({ clock: { now: () => nowNs }, signal: stop.signal });
+  const withStores: TuningTask["withStores"] = (stage, engines, use) => {
     loads.push(engines.map(({ name }) => name));
     const records: EngineRecord[] = engines.map((engine) => ({ engine, starts: [] }));
     const luck = records.map(() => loadNoise(random));
-    const start = async () => {
+    const runRound = () => {
       if (++starts === world.interruptAt) return stop.abort();
       const speed = 1000 * (1 + random.nextDouble());
       for (const [i, record] of records.entries()) {
@@ -85,7 +87,14 @@ async function trialIn(world: World) {
         else record.failure = failure;
       }
     };
-    return use({ records, load: async () => {}, start });
+    return use({
+      records,
+      load: async () => {},
+      estimateRoundMs: () => 1000 * START_SECONDS * records.length,
+      runRounds: async (rule) => {
+        await scheduler.run({ rule, planRound: () => [], onRound: runRound });
+      },
+    });
   };
   const tuning = await tune({
     base: { name: "e", engine: "e", settings: {} },
@@ -93,12 +102,8 @@ async function trialIn(world: World) {
       return { name, why: `${name} may help`, settings };
     }),
     ...{ workload: "mix", wishes: need === undefined ? [] : (parseWishes(need) as Wish[]) },
-    ...{
-      seconds: world.seconds ?? 120,
-      clock: { now: () => nowNs },
-      signal: stop.signal,
-      onPlan: () => {},
-    },
+    seconds: world.seconds ?? 120,
+    signal: stop.signal,
     withStores,
   });
   return { tuning: tuning!, loads };

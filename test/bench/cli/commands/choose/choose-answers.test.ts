@@ -1,21 +1,13 @@
 import { expect, test } from "vitest";
-import {
-  type Answered,
-  answersText,
-  answerText,
-  reportOf,
-} from "../../../../../bench/cli/commands/choose/answers.ts";
-import { chooseCommand, questionsOf } from "../../../../../bench/cli/commands/choose/flags.ts";
-import { processContext } from "../../../../../bench/cli/context.ts";
+import { formatAnswer, formatAnswerTable } from "../../../../../bench/cli/commands/choose/text.ts";
+import { type Answered, describeResult } from "../../../../../bench/methods/choose/answers.ts";
 import { OPS_PER_SEC } from "../../../../../reports/analysis/metrics.ts";
 import { findProblem } from "../../../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
 import { makeRow } from "../../../../reports/fixture.ts";
+import { askChoose } from "./ask-choose.ts";
 
-const ask = (...words: string[]) => {
-  const command = chooseCommand().action(() => {});
-  return questionsOf(processContext([]), command.parse(words, { from: "user" }).opts());
-};
+const ask = (...args: string[]) => askChoose(args, "results");
 
 test("each value is combined with each other, and some texts have commas of their own", () => {
   const words = ["--clients", "1,16", "--value", "400,4KiB", "--durability", "os,os"];
@@ -40,6 +32,11 @@ test("each value is combined with each other, and some texts have commas of thei
   expect(ask().map(({ factors }) => factors)).toEqual([{}]);
 });
 
+test("factors are in the order of the command line, since they name the rows", () => {
+  const [first] = ask("--clients", "1,16", "--data", "1MB,2MB");
+  expect(Object.keys(first!.factors)).toEqual(["clients", "data"]);
+});
+
 function answered(value: string, over: Partial<Choice>): Answered {
   const [asked] = ask();
   const rows = ["lsm", "lmdb"].map((engine) => ({ engine, opsPerSec: 90 }));
@@ -47,7 +44,7 @@ function answered(value: string, over: Partial<Choice>): Answered {
   return {
     asked: { ...asked!, factors: { value }, skipped: [] },
     choice: { ...choice, pairs: [], equal: [], undecided: [], ...over },
-    ...{ rows: [], exit: 0 },
+    rows: [],
   };
 }
 
@@ -56,7 +53,9 @@ test("a row that missed its records stays unusable under the name of its questio
   const perOperation = row.perOperation.map((each) => {
     return { ...each, returns: { NOT_FOUND: each.count } };
   });
-  const { rows } = reportOf([{ ...answered("1", {}), rows: [row, { ...row, perOperation }] }]);
+  const { rows } = describeResult([
+    { ...answered("1", {}), rows: [row, { ...row, perOperation }] },
+  ]);
   expect(rows.map((each) => [each.benchmark, findProblem([each], OPS_PER_SEC)?.kind])).toEqual([
     ["value 1", undefined],
     ["value 1", "not comparable"],
@@ -71,8 +70,8 @@ test("each answer has its settings above it, and the table at the end says how s
     answered("3", { rows: [{ engine: "lsm" }] }),
     answered("4", { answer: none }),
   ];
-  expect(answerText(answers[0]!)).toMatch(/^value 1:\nTake it\.\n/);
-  const lines = answersText(answers).trimEnd().split("\n");
+  expect(formatAnswer(answers[0]!)).toMatch(/^value 1:\nTake it\.\n/);
+  const lines = formatAnswerTable(answers).trimEnd().split("\n");
   expect(lines.map((line) => line.trim().split(/ {2,}/))).toEqual([
     ["value", "answer", "how sure"],
     ["1", "lsm", "sure"],

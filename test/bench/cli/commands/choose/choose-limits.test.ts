@@ -2,15 +2,14 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { chooseCommand, questionsOf } from "../../../../../bench/cli/commands/choose/flags.ts";
-import { checkDisk, withinDisk } from "../../../../../bench/cli/commands/choose/limits.ts";
-import { processContext } from "../../../../../bench/cli/context.ts";
 import { estimateGrowth } from "../../../../../bench/methods/choose/growth-slopes.ts";
+import { checkDisk, withinDisk } from "../../../../../bench/methods/choose/limits.ts";
 import { type Choice, choiceSchema } from "../../../../../reports/model/choice.ts";
 import { growthTable } from "../../../../../reports/text/choice-growth.ts";
 import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";
+import { askChoose } from "./ask-choose.ts";
 
 const GIB = 2 ** 30;
 
@@ -20,9 +19,7 @@ afterEach(() => void vi.restoreAllMocks());
 function ask(...words: string[]) {
   vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, bsize: GIB } as fs.StatsFs);
   vi.spyOn(os, "totalmem").mockReturnValue(16 * GIB);
-  const command = chooseCommand().action(() => {});
-  const flags = command.parse([...words, "--dir", newDir()], { from: "user" }).opts();
-  return questionsOf(processContext([]), flags as never)[0]!;
+  return askChoose(words, newDir())[0]!;
 }
 
 test("data that the disk has no room for are scaled down with memory, cache and records", () => {

@@ -2,11 +2,12 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { clearServers, reachServers } from "../../../../../bench/cli/commands/choose/servers.ts";
 import type { CliContext } from "../../../../../bench/cli/context.ts";
 import { systemTimer } from "../../../../../bench/measure/timer.ts";
 import { choiceOf } from "../../../../../bench/methods/choose/choice.ts";
+import { clearServers, reachServers } from "../../../../../bench/methods/choose/servers.ts";
 import { SideBySide } from "../../../../../bench/methods/choose/trials.ts";
+import { stopAfter } from "../../../../../bench/run/scheduler.ts";
 import { StartedServers } from "../../../../../bench/run/started-servers.ts";
 import { askRedis, startLocalRedis } from "../../../../../bench/stores/served/local-redis.ts";
 import type { LocalServers } from "../../../../../bench/stores/served/local-servers.ts";
@@ -15,6 +16,7 @@ import { systemClock } from "../../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
 import { hasProgram } from "../../../../skips/skips.ts";
 import { freePort } from "../../../../support/free-port.ts";
+import { createHost } from "../../../../support/side-by-side.ts";
 import { cli } from "../../run-cli.ts";
 
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
@@ -72,10 +74,10 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
         shape: { warmupSeconds: 0.1, seconds: 0.2 },
         load: { clients: 4, offer: { kind: "closed" } },
       },
-      ...{ signal: new AbortController().signal, onProgress: () => {} },
+      ...createHost(),
     });
     await run.load();
-    for (let starts = 0; starts < 2; starts++) await run.start();
+    await run.runRounds(stopAfter(2));
     run.close();
     expect(run.records[0]!.changes!.inserted).toBeGreaterThan(0);
     const [redis] = choiceOf(run.records, { workload: "mix" }).rows;

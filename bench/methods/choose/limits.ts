@@ -2,13 +2,13 @@
 // refuses before anything is loaded.
 
 import os from "node:os";
-import type { Scale } from "../../../../reports/model/choice.ts";
-import type { Wish } from "../../../methods/choose/requirements.ts";
-import type { ComparedWorkload } from "../../../methods/choose/trials.ts";
-import { DISK_COPIES, existingFolder, freeDiskBytes } from "../../../run/capacity.ts";
-import { hasControlGroups } from "../../../system/memory-group.ts";
-import { megabytes } from "../../../system/quantity.ts";
-import { UsageError } from "../../../system/usage.ts";
+import type { Scale } from "../../../reports/model/choice.ts";
+import { DISK_COPIES, existingFolder, freeDiskBytes } from "../../run/capacity.ts";
+import { hasControlGroups } from "../../system/memory-group.ts";
+import { megabytes } from "../../system/quantity.ts";
+import { UsageError } from "../../system/usage.ts";
+import type { Wish } from "./requirements.ts";
+import type { ComparedWorkload } from "./trials.ts";
 
 /** Memory of an engine, and the part of it that is for its caches. */
 interface MemoryBound {

@@ -1,20 +1,20 @@
-// `choose --store`: other databases take part beside engines. Their records stay over all starts,
+// `choose --store`: other databases take part beside engines. Their records stay over all trials,
 // and are removed at the end.
 
-import type { Durability } from "../../../../engines/engine.ts";
-import type { ComparedEngine } from "../../../methods/choose/trials.ts";
-import type { StartedServers } from "../../../run/started-servers.ts";
+import type { Durability } from "../../../engines/engine.ts";
+import type { StartedServers } from "../../run/started-servers.ts";
 import {
   clearAdvice,
   connectOnce,
   otherLevel,
   type StoreAddressFlags,
   writesAt,
-} from "../../../run/store-address.ts";
-import { clearSpace, newSpace } from "../../../stores/served/served-store.ts";
-import { withoutPasswords } from "../../../system/without-passwords.ts";
-import type { CliContext } from "../../context.ts";
-import type { Installed } from "./side-by-side-run.ts";
+} from "../../run/store-address.ts";
+import { clearSpace, newSpace } from "../../stores/served/served-store.ts";
+import type { WarningSink } from "../../system/usage.ts";
+import { withoutPasswords } from "../../system/without-passwords.ts";
+import type { Installed } from "./installed.ts";
+import type { ComparedEngine } from "./trials.ts";
 
 interface AskedServers {
   readonly servers: readonly StoreAddressFlags[];
@@ -26,7 +26,7 @@ interface AskedServers {
  * Rejects with UsageError, and with StoreError when one cannot be reached, or not at these levels.
  */
 export async function reachServers(
-  context: CliContext,
+  context: WarningSink,
   { servers, run: { durability } }: AskedServers,
   started: StartedServers,
 ): Promise<Installed> {
@@ -57,7 +57,7 @@ export async function reachServers(
 
 /** Removes the records of databases. */
 export async function clearServers(
-  context: CliContext,
+  context: WarningSink & { readonly program: string },
   engines: readonly ComparedEngine[],
 ): Promise<void> {
   for (const { server } of engines) {
@@ -68,8 +68,8 @@ export async function clearServers(
       const { store } = await connectOnce(address, levels, space);
       await clearSpace(store, { space, place }).finally(() => store.close());
     } catch (error) {
-      const cure = clearAdvice(context, address, space);
-      context.warn(`${place} still has records: ${cure} (${(error as Error).message})`);
+      const hint = clearAdvice(context, address, space);
+      context.warn(`${place} still has records: ${hint} (${(error as Error).message})`);
     }
   }
 }

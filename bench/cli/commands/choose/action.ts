@@ -1,0 +1,89 @@
+// Runs `choose`: its flags become a spec, and its answers become text and an exit code.
+
+import type { Command } from "commander";
+import { isOpen } from "../../../../reports/text/choice-sentences.ts";
+import type { Answered } from "../../../methods/choose/answers.ts";
+import {
+  type ChooseDetails,
+  type ChooseOptions,
+  prepareChoose,
+} from "../../../methods/choose/method.ts";
+import { CHOOSE_FIELDS } from "../../../methods/choose/spec.ts";
+import type { Tuning } from "../../../methods/choose/tuning.ts";
+import { chosenOf } from "../../../methods/choose/tuning-text.ts";
+import type { Outcome } from "../../../run/lifecycle.ts";
+import { readInput } from "../../../system/input-file.ts";
+import { Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { SavedCommand } from "../../flags/saved-command.ts";
+import { readSpec } from "../../flags/spec-flags.ts";
+import { sayClaims } from "../../terminal/claims-text.ts";
+import { runMeasuringCommand } from "../../terminal/measuring.ts";
+import { saveSettings } from "./settings.ts";
+import { formatAnswer, formatAnswerTable } from "./text.ts";
+
+interface OutputFlags {
+  readonly dir?: string;
+  readonly keep?: string;
+  readonly out?: string;
+  readonly json?: true;
+}
+
+/** The question of a file, with the flags of the command over it. */
+export function readSavedQuestion(file: string, command: Command): SavedCommand {
+  const saved = SavedCommand.read(file, command);
+  if (saved?.verb === "choose") return saved;
+  readInput(file);
+  throw new UsageError(`${file} has no settings below \`choose:\`; \`run\` takes experiments`);
+}
+
+export function choose(context: CliContext, command: Command): Promise<Exit> {
+  const { dir, keep, out, json } = command.opts<OutputFlags>();
+  const spec = readSpec(command, CHOOSE_FIELDS.all);
+  return runMeasuringCommand<ChooseDetails>(context, command, {
+    out,
+    // An engine whose operations fail is ruled out by the answer, which stands for the others.
+    allowsFailedRows: true,
+    prepare: (session, terminal, save) => {
+      const options: ChooseOptions = {
+        dir,
+        keep,
+        program: context.program,
+        // A question that is too large for this machine can still be saved for another.
+        onValid: save,
+        saveSettings: (answered) => saveSettings(answered, command, out ?? "results"),
+        onAnswer: json ? undefined : (answered) => terminal.out(formatAnswer(answered)),
+      };
+      return prepareChoose(spec, options, session);
+    },
+    print: (outcome) => printOutcome(context, outcome, json === true),
+  });
+}
+
+function printOutcome(context: CliContext, outcome: Outcome<ChooseDetails>, isJson: boolean): Exit {
+  const { result, details, isInterrupted } = outcome;
+  const { document, answers, isAllAnswered } = details;
+  if (document === undefined) return Exit.cannotTell;
+  for (const warning of result.environment.warnings) context.warn(warning);
+  context.out(isJson ? `${JSON.stringify(document)}\n` : formatAnswerTable(answers));
+  if (isInterrupted) return Exit.interrupted;
+  const repeated = sayClaims(context, result, isJson);
+  if (repeated !== Exit.ok) return repeated;
+  return Math.max(isAllAnswered ? Exit.ok : Exit.cannotTell, ...answers.map(findExit)) as Exit;
+}
+
+function findExit({ choice: { answer, rows }, tuning, isAllFailed }: Answered): Exit {
+  if (tuning !== undefined) return findTuningExit(tuning);
+  if (isAllFailed) return Exit.failed;
+  if (answer.engines.length > 0) return Exit.ok;
+  const isBroken = rows.some(({ misses }) => misses !== undefined) && !rows.some(isOpen);
+  return isBroken ? Exit.bad : Exit.cannotTell;
+}
+
+function findTuningExit(tuning: Tuning): Exit {
+  if (tuning.verdict === "failed") return Exit.failed;
+  if (tuning.verdict === "not-compared") return Exit.cannotTell;
+  const chosen = chosenOf(tuning);
+  if (chosen.misses !== undefined) return Exit.bad;
+  return isOpen(chosen) ? Exit.cannotTell : Exit.ok;
+}

@@ -1,0 +1,161 @@
+// What `choose` gives back: one answer, or one for each combination of the values that were listed.
+
+import type { EngineProfile } from "../../../engines/engine.ts";
+import { findMissedReads } from "../../../reports/analysis/validity.ts";
+import type { Choice } from "../../../reports/model/choice.ts";
+import type { ChooseDocument, TuningDocument } from "../../../reports/model/choose.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { scaleText } from "../../../reports/text/choice-growth.ts";
+import { describeCompression, listOf } from "../../../reports/text/choice-sentences.ts";
+import type { ResultFacts } from "../../measure/result.ts";
+import { factorsText } from "../../plan/plan-text.ts";
+import { inCommon } from "../../run/config.ts";
+import type { Installed } from "./installed.ts";
+import { describeConfig, formatTitle, type Question } from "./questions.ts";
+import { resultRows } from "./trials.ts";
+import { findOutcome, settingWords, type Tuning } from "./tuning.ts";
+import { challengerOf, chosenOf, profileLines, tuningAnswer } from "./tuning-text.ts";
+
+/** Its engines are installed, and its servers are among them. */
+export interface Prepared extends Question, Pick<Installed, "skipped"> {
+  /** Those of its one engine that are to be tried. */
+  readonly profiles?: readonly EngineProfile[];
+  /** Servers that are not among the engines, because a dry run does not connect to them. */
+  readonly unreached?: readonly string[];
+}
+
+export interface Answered {
+  readonly asked: Prepared;
+  readonly choice: Choice;
+  readonly rows: readonly Row[];
+  /** Whether no engine could be measured. */
+  readonly isAllFailed?: boolean;
+  /** The answer of `--try`; the choice and the rows are those of its profiles. */
+  readonly tuning?: Tuning;
+  /** The file with the settings of that answer. */
+  readonly file?: string | undefined;
+}
+
+/** `value 400, clients 16`; empty for an answer alone. */
+export function formatName({ factors }: Pick<Question, "factors">): string {
+  return factorsText(factors);
+}
+
+/** For programs: the choice alone, or `answers` with the settings in which they differ. */
+export function createDocument(answers: readonly Answered[]): ChooseDocument {
+  const toBody = (each: Answered) => (each.tuning ? createTuningDocument(each) : each.choice);
+  const all = answers.map((each) => {
+    return { factors: each.asked.factors, config: describeConfig(each.asked), ...toBody(each) };
+  });
+  const [first] = answers;
+  const document: ChooseDocument =
+    formatName(first!.asked) === "" ? toBody(first!) : { answers: all };
+  // A program gets the same as from `--json`, without undefined fields.
+  return JSON.parse(JSON.stringify(document));
+}
+
+/** A report distinguishes answers by their workloads, which are named by the questions. */
+export function describeResult(
+  answers: readonly Answered[],
+): Pick<ResultFacts, "title" | "config" | "skipped" | "rows" | "choices" | "answer"> {
+  const [first] = answers as readonly [Answered];
+  const factors = Object.keys(first.asked.factors);
+  const named = answers.flatMap(listWorkloads);
+  const reasons = answers.flatMap(({ asked }) => asked.skipped);
+  return {
+    title: factors.length === 0 ? formatTitle(first.asked) : `Engines by ${listOf(factors)}`,
+    config: inCommon(answers.map(({ asked }) => describeConfig(asked))),
+    skipped: reasons.filter(({ engine }, i) => {
+      return reasons.findIndex((each) => each.engine === engine) === i;
+    }),
+    rows: named.flatMap(({ name, rows, asked }) => {
+      const own = factors.length === 0 ? {} : { factors: asked.factors };
+      return rows.map((row) => {
+        // The new name no longer says that the workload reads only records that exist.
+        const incomparable = findMissedReads(row);
+        return { ...row, benchmark: name, ...own, ...(incomparable && { incomparable }) };
+      });
+    }),
+    choices: Object.fromEntries(named.map(({ name, choice }) => [name, choice])),
+    ...(first.tuning !== undefined && { answer: describeTunings(answers) }),
+  };
+}
+
+/** One workload of the report for an answer, or one for each stage of `--try`. */
+function listWorkloads({ asked, choice, rows, tuning }: Answered) {
+  const name = formatName(asked);
+  if (tuning === undefined) return [{ name: name || asked.workload.name, asked, choice, rows }];
+  const prefix = name && `${name}, `;
+  const tried = { name: `${prefix}profiles`, asked, choice, rows };
+  const { proof } = tuning;
+  if (proof === undefined) return [tried];
+  const proved = resultRows(proof.records, [asked.workload.name]);
+  return [{ name: `${prefix}proof`, asked, choice: proof.choice, rows: proved }, tried];
+}
+
+function describeTunings(answers: readonly Answered[]): ResultFacts["answer"] {
+  const [{ asked, tuning }] = answers as readonly [Answered];
+  const others = profileLines(tuning!);
+  const better = answers.filter((each) => each.tuning!.verdict === "better");
+  const proved = better.map((each) => listWorkloads(each)[0]!.name);
+  const isOneRatio = answers.every(
+    (each) => each.asked.compressionRatio === asked.compressionRatio,
+  );
+  const compression = isOneRatio ? [describeCompression(asked.compressionRatio)] : [];
+  if (answers.length === 1) {
+    return {
+      text: tuningAnswer(tuning!),
+      about: [...(asked.scale ? [scaleText(asked.scale)] : []), ...compression],
+      others,
+      proved,
+    };
+  }
+  const about = answers.map((each) => {
+    const scaled = each.asked.scale === undefined ? "" : ` ${scaleText(each.asked.scale)}`;
+    return `${formatName(each.asked)}: ${tuningAnswer(each.tuning!)}${scaled}`;
+  });
+  return {
+    text: `The settings of ${asked.engines[0]!.engine} for each question:`,
+    about: [...about, ...compression],
+    others,
+    proved,
+  };
+}
+
+/** The settings that `--try` has chosen, as arguments. */
+export function listSettingArgs({ asked, tuning }: Answered): string[] {
+  const { engine } = asked.engines[0]!;
+  return settingWords(chosenOf(tuning!).settings).flatMap((word) => [
+    "--setting",
+    `${engine}.${word}`,
+  ]);
+}
+
+/** For programs. `settings` are those to take; `gain` is that of the best other settings. */
+function createTuningDocument(answered: Answered): TuningDocument {
+  const { asked, file } = answered;
+  const tuning = answered.tuning!;
+  const { verdict, tried, proof } = tuning;
+  const challenger = challengerOf(tuning);
+  const [chosen, defaults] = [chosenOf(tuning), (proof ?? tried).candidates[0]!];
+  const costOf = (name: "peakMemoryBytes" | "diskBytes") => {
+    return { settings: chosen[name], defaults: defaults[name] };
+  };
+  return {
+    verdict,
+    outcome: findOutcome(tuning),
+    text: tuningAnswer(tuning),
+    engine: asked.engines[0]!.engine,
+    settings: chosen.settings,
+    flags: listSettingArgs(answered),
+    file,
+    gain: challenger?.gain && { ...challenger.gain, settings: challenger.settings },
+    cost: { peakMemoryBytes: costOf("peakMemoryBytes"), diskBytes: costOf("diskBytes") },
+    tried: tried.candidates,
+    proof: proof?.candidates,
+    scale: asked.scale,
+    noise: tried.noise,
+    compressionRatio: asked.compressionRatio,
+    starts: { profiles: tried.choice.starts, proof: proof?.choice.starts ?? 0 },
+  };
+}

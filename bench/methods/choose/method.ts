@@ -1,0 +1,278 @@
+// The method of `choose`: names the engine, or the settings of one, for the user's own traffic.
+// It has no journal, since each sample depends on what earlier trials have left in the stores.
+
+import type { ChooseDocument } from "../../../reports/model/choose.ts";
+import { scaleText } from "../../../reports/text/choice-growth.ts";
+import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
+import { checkCanBeCold } from "../../run/cold.ts";
+import { dataFolder, openKeptStores } from "../../run/kept-folder.ts";
+import type { KeptStores } from "../../run/kept-stores.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import { StartedServers } from "../../run/started-servers.ts";
+import { warnOfCores } from "../../spec/engine-list.ts";
+import type { Spec } from "../../spec/fields.ts";
+import { checkReportFolder } from "../../system/folders.ts";
+import { UsageError } from "../../system/usage.ts";
+import { withoutPasswords } from "../../system/without-passwords.ts";
+import {
+  type Answered,
+  createDocument,
+  describeResult,
+  formatName,
+  type Prepared,
+} from "./answers.ts";
+import {
+  answerByComparing,
+  checkBounds,
+  chooseComparisonShape,
+  estimateAnswerMs,
+  formatComparisonPlan,
+  isLocal,
+} from "./compare.ts";
+import { findInstalled, type Installed } from "./installed.ts";
+import { keptEngines } from "./kept-engines.ts";
+import { checkDisk, withinDisk } from "./limits.ts";
+import {
+  deriveDefaults,
+  describeConfig,
+  formatTitle,
+  listQuestions,
+  type Question,
+} from "./questions.ts";
+import { clearServers, reachServers } from "./servers.ts";
+import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
+import { planFirstRound, type TrialSettings } from "./trials.ts";
+import {
+  answerByTuning,
+  chooseTuningShape,
+  estimateTuningMs,
+  findProfiles,
+  formatTuningPlan,
+} from "./try.ts";
+
+export interface ChooseOptions {
+  /** The parent of the temporary folders for data. Default: `results`. */
+  readonly dir?: string | undefined;
+  /** The folder in which loaded stores are kept for later benchmarks. */
+  readonly keep?: string | undefined;
+  /** The command by which the user calls ringbench, for hints. Default: `npx ringbench`. */
+  readonly program?: string;
+  /** Called when the spec is known to be valid, before it is checked against this machine. */
+  readonly onValid?: () => Promise<void>;
+  /** May save the settings of an answer in a file, and returns its path. Default: none is saved. */
+  readonly saveSettings?: (answered: Answered) => Promise<string | undefined>;
+  /** Called with each answer as soon as it is measured. */
+  readonly onAnswer?: ((answered: Answered) => void) | undefined;
+}
+
+export interface ChooseDetails {
+  /** What `--json` prints; undefined without any answer. */
+  readonly document: ChooseDocument | undefined;
+  readonly answers: readonly Answered[];
+  /** False if no engine was left for a question, or if the benchmark ended early. */
+  readonly isAllAnswered: boolean;
+}
+
+/** What all questions of a benchmark share. */
+interface Shared {
+  readonly spec: ChooseSpec;
+  readonly options: ChooseOptions;
+  readonly session: Session;
+  readonly stores: KeptStores | undefined;
+}
+
+export async function prepareChoose(
+  given: Spec,
+  options: ChooseOptions,
+  session: Session,
+): Promise<Benchmark<ChooseDetails>> {
+  const spec = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
+  const dataParent = dataFolder(session, options);
+  const questions = listQuestions(given, dataParent);
+  const { notes, bounds, run } = questions[0]!;
+  checkReportFolder(session.out);
+  for (const note of notes) session.warn(note);
+  await options.onValid?.();
+  if (run.cold) checkCanBeCold(dataParent);
+  await session.allowMemoryLimits(bounds);
+  const stores = session.isDryRun ? undefined : openKeptStores(session, options.keep);
+  const shared = { spec, options, session, stores };
+  const { prepared, skipped } = await prepareQuestions(questions, shared);
+  warnOfCores(
+    session,
+    prepared.map((question) => question.run.load.cores ?? 1),
+  );
+  const engines = prepared.flatMap(({ engines, run: { cacheBytes } }) => {
+    return engines.filter(isLocal).map(({ engine, settings: engineSettings }) => {
+      return { engine, engineSettings, cacheBytes };
+    });
+  });
+  const rounds = await Promise.all(prepared.map((each) => planFirstRound(toTrialSettings(each))));
+  return {
+    dataParent,
+    spec: CHOOSE_FIELDS.record(given, {
+      targets: engines.length > 0 ? ["engine"] : [],
+      derived: { ...deriveDefaults(spec), ...deriveScale(prepared) },
+    }),
+    engines,
+    withCode: spec.withCode,
+    plan: {
+      runs: rounds.flat(),
+      leftOut: skipped.map(({ engine, reason }) => `${engine}: ${reason}`),
+    },
+    describe: async () => describePlan(prepared),
+    async measure(scheduler) {
+      const { answers, failure } = await answerAll(prepared, shared, scheduler);
+      const isAllAnswered = answers.length === questions.length;
+      const document = answers.length === 0 ? undefined : createDocument(answers);
+      const first = questions[0]!;
+      const facts =
+        answers.length === 0
+          ? { title: formatTitle(first), config: describeConfig(first), skipped, rows: [] }
+          : describeResult(answers);
+      return {
+        ...facts,
+        kind: "engines",
+        seed: run.seed,
+        partial: session.signal.aborted || failure !== undefined || answers.length === 0,
+        failure,
+        details: { document, answers, isAllAnswered },
+      };
+    },
+  };
+}
+
+/** Finds the engines and servers of each question, and drops questions for which none is left. */
+async function prepareQuestions(questions: readonly Question[], shared: Shared) {
+  const { session } = shared;
+  const { dataParent, bounds } = questions[0]!;
+  const started = new StartedServers(session, dataParent, bounds[0]?.memoryBytes);
+  session.defer(() => started.close());
+  const prepared: Prepared[] = [];
+  const allSkipped = new Map<string, Installed["skipped"][number]>();
+  for (const question of questions) {
+    const local = await findInstalled(session, question.engines, question);
+    const servers = session.isDryRun ? [] : question.servers;
+    const served = await reachServers(session, { ...question, servers }, started);
+    const unreached = session.isDryRun
+      ? question.servers.map(({ store }) => withoutPasswords(store!))
+      : [];
+    const engines = [...local.found, ...served.found];
+    const skipped = [...local.skipped, ...served.skipped];
+    for (const each of skipped) allSkipped.set(each.engine, each);
+    if (engines.length + unreached.length === 0) continue;
+    prepared.push(await fitToDisk({ ...question, engines, skipped, unreached }, shared));
+  }
+  // The estimate depends on which engines have their records. Later questions may reuse the same
+  // stores, and therefore take theirs when they are measured.
+  if (prepared[0] !== undefined) prepared[0] = await takeStores(prepared[0], shared);
+  return { prepared, skipped: [...allSkipped.values()] };
+}
+
+/** Adds the profiles of `--try`, and scales the data down or refuses it if the disk is too small. */
+async function fitToDisk(question: Prepared, { spec, options }: Shared): Promise<Prepared> {
+  if (spec.try) {
+    const profiles = await findProfiles(question, spec);
+    checkDisk(question, 1 + profiles.length, true);
+    return { ...question, profiles };
+  }
+  // The size of kept stores must not depend on the free space that they leave.
+  if (options.keep !== undefined) return question;
+  const { length } = question.engines.filter(isLocal);
+  const fitted = withinDisk(question, length);
+  checkDisk(fitted, length);
+  return fitted;
+}
+
+/** Gives the engines their kept stores. `--try` does that itself, for each profile. */
+async function takeStores(
+  question: Prepared,
+  { spec, session, stores }: Shared,
+): Promise<Prepared> {
+  if (stores === undefined || spec.try) return question;
+  const engines = await keptEngines(session, stores, question);
+  const empty = engines.filter((each) => isLocal(each) && each.kept?.changes === undefined);
+  checkDisk(question, empty.length);
+  return { ...question, engines };
+}
+
+/** The size to which the data was scaled for this disk, so that a repetition has the same. */
+function deriveScale(questions: readonly Prepared[]) {
+  const sizes = questions.flatMap(({ scale }) => scale?.measured.dataBytes ?? []);
+  return sizes.length === 0 ? {} : { "scale-to": String(Math.min(...sizes)) };
+}
+
+function toTrialSettings(question: Prepared): TrialSettings {
+  const { run, engines, workload, bounds, profiles } = question;
+  const shape = profiles ? chooseTuningShape(question) : chooseComparisonShape(question);
+  return { ...run, engines, workloads: [workload], shape, memoryBytes: bounds[0]?.memoryBytes };
+}
+
+function describePlan(questions: readonly Prepared[]): PlanDescription {
+  if (questions.length === 0)
+    return { estimatedMs: 0, summary: ["no engine is left to measure"], details: [] };
+  const isTuning = questions[0]!.profiles !== undefined;
+  const estimatedMs = questions.reduce((sum, question) => {
+    return sum + (isTuning ? estimateTuningMs(question) : estimateAnswerMs(question));
+  }, 0);
+  const summary = [isTuning ? formatTuningPlan(questions) : formatComparisonPlan(questions)];
+  return { estimatedMs, summary, details: questions.flatMap(describeQuestion) };
+}
+
+function describeQuestion(question: Prepared): string[] {
+  const { engines, unreached = [], profiles, scale } = question;
+  const name = formatName(question);
+  const lines = [
+    `${name && `${name}: `}${formatTitle(question)}`,
+    `  engines: ${[...engines.map((engine) => engine.name), ...unreached].join(", ")}`,
+    ...(profiles ? [`  profiles: ${profiles.map((profile) => profile.name).join(", ")}`] : []),
+    ...(scale ? [`  ${scaleText(scale)}`] : []),
+  ];
+  return lines.map((line) => line.replaceAll("\u202f", " "));
+}
+
+async function answerAll(
+  questions: readonly Prepared[],
+  shared: Shared,
+  scheduler: Scheduler,
+): Promise<{ readonly answers: readonly Answered[] } & Pick<Measurement<unknown>, "failure">> {
+  const { session, options } = shared;
+  const answers: Answered[] = [];
+  try {
+    for (const [i, question] of questions.entries()) {
+      if (questions.length > 1) session.warn(`measuring ${formatName(question)}`);
+      const ready = i === 0 ? question : await takeStores(question, shared);
+      const answered = await answerOne(ready, shared, scheduler);
+      if (answered !== undefined) {
+        answers.push({ ...answered, file: await options.saveSettings?.(answered) });
+        options.onAnswer?.(answers.at(-1)!);
+      }
+      if (session.signal.aborted) break;
+    }
+  } catch (failure) {
+    if (answers.length === 0 || failure instanceof UsageError) throw failure;
+    return { answers, failure };
+  }
+  return { answers };
+}
+
+/** Undefined after an interrupt that came too early for an answer. */
+async function answerOne(
+  question: Prepared,
+  shared: Shared,
+  scheduler: Scheduler,
+): Promise<Answered | undefined> {
+  const { spec, session, stores } = shared;
+  const { program = "npx ringbench" } = shared.options;
+  const { engines, scale } = question;
+  const options = { ...toTrialSettings(question), session, scheduler };
+  try {
+    if (scale !== undefined) session.warn(scaleText(scale).replaceAll("\u202f", " "));
+    await checkBounds(question, spec, options);
+    if (spec.try) return await answerByTuning(question, options, stores);
+    return await answerByComparing(question, options);
+  } finally {
+    for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);
+    await clearServers({ warn: session.warn, program }, engines);
+  }
+}

@@ -1,0 +1,139 @@
+// One comparison of `start`: the engines side by side on all workloads, with a choice for each.
+
+import type { Choice } from "../../../reports/model/choice.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { workloadNamed } from "../../../workloads/catalogue.ts";
+import { measureCompression } from "../../../workloads/compression.ts";
+import type { ResultFacts } from "../../measure/result.ts";
+import { compressionConfig } from "../../run/config.ts";
+import { choiceOf, isClear } from "../choose/choice.ts";
+import { workloadConfig } from "../choose/config.ts";
+import { estimateLongestStartSeconds, measure } from "../choose/measure.ts";
+import {
+  type EngineRecord,
+  listRemaining,
+  resultRows,
+  SideBySide,
+  type SideBySideOptions,
+  type StartShape,
+  type TrialSettings,
+} from "../choose/trials.ts";
+
+export interface Comparison {
+  readonly settings: TrialSettings;
+  /** The values in which it differs from the others; empty if it is the only one. */
+  readonly factors: Readonly<Record<string, string>>;
+  /** The factors as text. */
+  readonly name: string;
+}
+
+/** By the name of their workload; empty if too little was measured. */
+export type Choices = Readonly<Record<string, Choice>>;
+
+/** In a result, the names of workloads and failed engines include that of the comparison. */
+export interface Compared extends Pick<ResultFacts, "rows" | "config"> {
+  readonly choices: Choices;
+  readonly failed: ResultFacts["skipped"];
+}
+
+interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "scheduler"> {
+  /** The approximate time of the comparison. */
+  readonly seconds: number;
+  readonly onChoices?: ((choices: Choices, comparison: string) => void) | undefined;
+}
+
+/** Overhead of a trial: a process, opening, and what the engine has left to do; part of loading. */
+const OVERHEAD_SECONDS = 2.2;
+/** Part of the time of a workload in which its code and caches warm up. */
+const WARMUP_PART = 0.25;
+const WORKLOAD_SECONDS = { min: 0.05, max: 2 };
+/** In less time nothing warms up. */
+const SHORT_SECONDS = 0.1;
+
+/** @param seconds that one trial of one engine may take */
+export function chooseShape(seconds: number, workloads: number): StartShape {
+  const each = (seconds - OVERHEAD_SECONDS) / workloads;
+  const all = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, each));
+  const warmupSeconds = all < SHORT_SECONDS ? 0 : all * WARMUP_PART;
+  return { warmupSeconds, seconds: all - warmupSeconds };
+}
+
+export async function compareEngines(
+  { settings, factors, name }: Comparison,
+  { seconds, onChoices, ...options }: CompareOptions,
+): Promise<Compared> {
+  const { records, choices } = await measureEngines({ ...settings, ...options }, seconds);
+  if (Object.keys(choices).length > 0) onChoices?.(choices, name);
+  const rows = resultRows(records, settings.workloads.map((each) => each.name).toSorted());
+  // A report distinguishes answers by the names of their workloads.
+  const qualify = (subject: string) => (name === "" ? subject : `${subject}, ${name}`);
+  return {
+    rows: rows.map((row) => {
+      return name === "" ? row : { ...row, benchmark: qualify(row.benchmark), factors };
+    }),
+    config: describeConfig(settings, rows),
+    choices: Object.fromEntries(
+      Object.entries(choices).map(([workload, choice]) => [qualify(workload), choice]),
+    ),
+    failed: records.flatMap(({ engine, failure }) => {
+      return failure === undefined ? [] : [{ engine: qualify(engine.name), reason: failure }];
+    }),
+  };
+}
+
+async function measureEngines(
+  options: SideBySideOptions,
+  seconds: number,
+): Promise<{ readonly records: readonly EngineRecord[]; readonly choices: Choices }> {
+  if (options.engines.length === 0) return { records: [], choices: {} };
+  const workloads = options.workloads.map(({ name }) => name).toSorted();
+  const run = new SideBySide(options);
+  const measured = await measure(run, {
+    seconds,
+    isDecided: (all, errorShare) =>
+      workloads.every((workload) => isClear(choiceOf(all, { workload, errorShare }))),
+  }).finally(() => run.close());
+  const { records, errorShare } = measured;
+  if (listRemaining(records).some(({ starts }) => starts.length < 2))
+    return { records, choices: {} };
+  const longest = chooseShape(Number.POSITIVE_INFINITY, workloads.length);
+  const startSeconds = estimateLongestStartSeconds(measured, options, longest);
+  const choices = workloads.map((workload) => {
+    return [workload, choiceOf(records, { workload, errorShare, startSeconds })] as const;
+  });
+  return { records, choices: Object.fromEntries(choices) };
+}
+
+/** The settings by their names, as `engines` gives them. */
+function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<string, unknown> {
+  const { workloads, engines, durability, load, cold, cacheBytes, shape, seed } = options;
+  const { offer, ...asked } = load;
+  const { name, valueBytes, compressionRatio, records } = workloads[0]!;
+  const sample = workloadNamed(name, {
+    records,
+    operations: 1,
+    valueBytes,
+    compressionRatio,
+    seed,
+    clients: load.clients,
+  });
+  return {
+    suite: "ycsb",
+    engines: engines.map(({ name }) => name),
+    repeat: Math.max(0, ...rows.map(({ run }) => run)),
+    benchmarks: workloads.map(({ name }) => name).toSorted(),
+    runningOrder: workloads.map(({ name }) => name),
+    ...workloadConfig(workloads[0]!),
+    durability,
+    ...asked,
+    cacheBytes,
+    latency: true,
+    seed,
+    ...(cold && { cold }),
+    warmupSeconds: shape.warmupSeconds,
+    maxSeconds: shape.seconds,
+    loop: offer,
+    engineSettings: {},
+    compression: compressionConfig(measureCompression(sample)),
+  };
+}

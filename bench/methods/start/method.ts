@@ -1,0 +1,188 @@
+// The method of `npm start`: names an engine for each of YCSB's core workloads, and measures the
+// quorums of a cluster, in under three minutes.
+//
+//  1. The preset `first-look` names the engines, workloads and quorums.
+//  2. The engines are measured side by side (choose/trials.ts), on data larger than their caches.
+//     In each trial an engine runs all workloads, one after the other.
+//  3. Every R and W of a cluster is measured in virtual time.
+
+import path from "node:path";
+import { factorsText } from "../../plan/plan-text.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { Benchmark, PlanDescription, Session } from "../../run/benchmark.ts";
+import { checkCanBeCold } from "../../run/cold.ts";
+import { inCommon } from "../../run/config.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import { combineFlags } from "../../spec/combine-lists.ts";
+import { parseEngines, warnOfCores } from "../../spec/engine-list.ts";
+import type { Spec } from "../../spec/fields.ts";
+import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
+import { DataDir } from "../../system/data-dir.ts";
+import { checkFolder, warnOfLeftovers } from "../../system/folders.ts";
+import { readTrialSettings } from "../choose/config.ts";
+import {
+  estimateComparisonMs,
+  estimateLoadMs,
+  estimateTrialMs,
+  STARTS_MIN,
+} from "../choose/estimate.ts";
+import { findInstalled } from "../choose/installed.ts";
+import { planFirstRound } from "../choose/trials.ts";
+import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
+import {
+  type Choices,
+  type Compared,
+  type Comparison,
+  chooseShape,
+  compareEngines,
+} from "./comparison.ts";
+import { type PresetComparison, planSweep, readComparison, readPreset } from "./preset.ts";
+import { START_FIELDS, type StartSpec } from "./spec.ts";
+
+export interface StartOptions {
+  /** The output folder, in which the data is kept meanwhile. */
+  readonly out: string;
+  /** Called as each comparison ends, with its name, which is empty if it is the only one. */
+  readonly onChoices?: (choices: Choices, comparison: string) => void;
+}
+
+export interface StartDetails {
+  /** The planned runs for the quorums, and their rows by the index of the run. */
+  readonly sweep: Pick<SweepOutcome, "rows"> & { readonly runs: readonly PlannedRun[] };
+}
+
+export async function prepareStart(
+  given: Spec,
+  options: StartOptions,
+  session: Session,
+): Promise<Benchmark<StartDetails>> {
+  const spec = START_FIELDS.withDefaults<StartSpec>(given);
+  const experiment = await readPreset();
+  const seconds = parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 86_400 });
+  const preset = readComparison(experiment, seconds);
+  const names =
+    spec.engines === undefined ? preset.engines : parseEngines("--engines", spec.engines);
+  const quorumOperations =
+    spec.quorumOperations === undefined
+      ? undefined
+      : parseCount("--quorum-operations", spec.quorumOperations, { min: 0 });
+  checkFolder("--out", options.out);
+  const variants = combineFlags(spec, (name) => START_FIELDS.isList(name)).map((each) => {
+    return { run: readSettings(each.flags, preset), factors: each.differing };
+  });
+  const runs = variants.map(({ run }) => run);
+  await session.allowMemoryLimits(runs);
+  const dataParent = path.resolve(options.out);
+  if (runs[0]!.cold) checkCanBeCold(dataParent);
+  warnOfLeftovers(session, path.dirname(dataParent));
+  const sweep = await planSweep(experiment, quorumOperations, dataParent);
+  const cores = runs.map(({ load }) => load.cores ?? 1);
+  const widest = runs[cores.indexOf(Math.max(...cores))]!;
+  const asked = names.map((engine) => ({ name: engine, engine, settings: {} }));
+  const { found, skipped } = await findInstalled(session, asked, { run: widest, dataParent });
+  warnOfCores(session, cores);
+  const trialSeconds = seconds / STARTS_MIN / Math.max(1, found.length);
+  const comparisons = variants.map(({ run, factors }) => {
+    const shape = chooseShape(trialSeconds, run.workloads.length);
+    return { settings: { ...run, engines: found, shape }, factors, name: factorsText(factors) };
+  });
+  const rounds = await Promise.all(comparisons.map(({ settings }) => planFirstRound(settings)));
+  // The preset may change, so the result records what it says.
+  const derived = {
+    engines: names,
+    clients: String(widest.load.clients),
+    "quorum-operations": String(sweep[0]?.workload.operations ?? 0),
+  };
+  return {
+    dataParent,
+    spec: START_FIELDS.record(given, { targets: ["engine"], derived }),
+    engines: names.map((engine) => ({ engine, cacheBytes: widest.cacheBytes })),
+    withCode: spec.withCode,
+    plan: {
+      runs: [...rounds.flat(), ...sweep],
+      leftOut: skipped.map(({ engine, reason }) => `${engine}: ${reason}`),
+    },
+    describe: (scheduler) => describePlan({ comparisons, sweep, seconds }, scheduler),
+    async measure(scheduler) {
+      const { signal } = session;
+      const all: Compared[] = [];
+      const dataDir = new DataDir(dataParent);
+      const shared = {
+        dir: dataDir.path,
+        session,
+        scheduler,
+        seconds,
+        onChoices: options.onChoices,
+      };
+      try {
+        for (const comparison of comparisons) {
+          if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
+          all.push(await compareEngines(comparison, shared));
+          if (signal.aborted) break;
+        }
+      } finally {
+        dataDir.close();
+      }
+      const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session);
+      const rows = all.flatMap((each) => each.rows);
+      const failed = all.flatMap((each) => each.failed);
+      const isLost = failed.length > 0 && rows.length === 0 && !signal.aborted;
+      return {
+        kind: "engines",
+        title: experiment.title!,
+        seed: experiment.seed,
+        config: inCommon(all.map(({ config }) => config)),
+        skipped: [...skipped, ...failed],
+        rows: [...rows, ...quorums.rows.filter((row) => row !== undefined)],
+        choices: Object.assign({}, ...all.map(({ choices }) => choices)),
+        partial: signal.aborted || quorums.failure !== undefined,
+        failure: isLost ? new Error(`no engine could run: ${failed[0]!.reason}`) : quorums.failure,
+        details: { sweep: { runs: sweep, rows: quorums.rows } },
+      };
+    },
+  };
+}
+
+/** Applies the settings of a spec to those of the preset. Throws UsageError. */
+function readSettings(spec: StartSpec, { run }: PresetComparison) {
+  const fixed = { workload: { name: "ycsb" }, load: { clients: run.load.clients } };
+  const part = START_FIELDS.readSettings(spec, fixed);
+  const { workload, ...settings } = readTrialSettings(part);
+  return {
+    ...run,
+    ...settings,
+    memoryBytes: part.memory?.[0],
+    workloads: run.workloads.map((each) => ({ ...workload, ...each })),
+  };
+}
+
+interface Plan {
+  readonly comparisons: readonly Comparison[];
+  readonly sweep: readonly PlannedRun[];
+  /** The approximate time of each comparison. */
+  readonly seconds: number;
+}
+
+async function describePlan(
+  { comparisons, sweep, seconds }: Plan,
+  scheduler: Scheduler,
+): Promise<PlanDescription> {
+  const enginesMs = comparisons.reduce((sum, { settings: { engines, workloads, shape } }) => {
+    const loadMs = estimateLoadMs(workloads[0]!);
+    const trialMs = estimateTrialMs(shape, workloads.length);
+    return sum + estimateComparisonMs({ engines: engines.length, loadMs, trialMs, seconds });
+  }, 0);
+  const { engines, workloads } = comparisons[0]!.settings;
+  const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
+  const then = sweep.length === 0 ? "" : ", then the quorums";
+  return {
+    estimatedMs: enginesMs + (await scheduler.estimateMs(sweep)),
+    summary: [`about ${seconds * comparisons.length} s for the engines${then}`],
+    details: [
+      `engines: ${listNames(engines).join(", ")}`,
+      `workloads: ${listNames(workloads).toSorted().join(", ")}`,
+      ...(comparisons.length > 1 ? [`comparisons: ${listNames(comparisons).join("; ")}`] : []),
+      `quorums: ${sweep.length} runs in virtual time`,
+    ],
+  };
+}

@@ -1,0 +1,60 @@
+// Dry runs and exit codes of `choose` and `start`, on a fake executor.
+
+import fs from "node:fs";
+import path from "node:path";
+import { afterEach, expect, test, vi } from "vitest";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import { LOCAL_KINDS } from "../../../../../bench/stores/served/start-local.ts";
+import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { newDir } from "../../new-dir.ts";
+import { cliWith } from "../../run-cli.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const SMALL = ["--reads", "100%", "--data", "10kB", "--seconds", "1"];
+
+test("a dry run of choose starts no server, runs no trial and leaves nothing", async () => {
+  const [dir, fake] = [newDir(), createFakeExecutor()];
+  const start = vi.spyOn(LOCAL_KINDS.redis, "start").mockRejectedValue(new Error("started"));
+  const places = ["--keep", path.join(dir, "keep"), "--out", path.join(dir, "out")];
+  const args = ["choose", ...SMALL, "--engines", "lsm", "--store", "redis", "--value", "100,200"];
+  const text = await cliWith(fake, ...args, ...places, "--dry-run");
+  expect(text, text.err).toMatchObject({ exit: 0 });
+  expect(text.out).toMatch(/^2 answers x 2 engines x 4 starts need about /);
+  expect(text.out).toMatch(/^value 200: 100 % reads.*\n {2}engines: lsm, redis$/m);
+  const json = await cliWith(fake, ...args, ...places, "--dry-run", "--json");
+  const runs: PlannedRun[] = JSON.parse(json.out).runs;
+  expect(runs.map(({ engine, workload }) => `${engine} ${workload.valueBytes}`)).toEqual([
+    "lsm 100",
+    "lsm 200",
+  ]);
+  expect([start.mock.calls, fake.trials, fs.readdirSync(dir)]).toEqual([[], [], []]);
+});
+
+test("a dry run of start names its work, and leaves nothing", async () => {
+  const [dir, fake] = [newDir(), createFakeExecutor()];
+  const args = ["start", "--engines", "lsm,memory", "--out", path.join(dir, "out"), "--dry-run"];
+  const { exit, out } = await cliWith(fake, ...args);
+  expect(exit).toBe(0);
+  expect(out).toMatch(/^about .* for the engines, then the quorums\nengines: lsm, memory\n/);
+  expect(out).toContain("quorums: 9 runs");
+  expect([fake.trials, fs.readdirSync(dir)]).toEqual([[], []]);
+});
+
+test("an engine whose operations fail is ruled out, and the answer stands", async () => {
+  const fake = createFakeExecutor({
+    opsPerSec: ({ engine }) => (engine === "lsm" ? 2000 : 1000),
+    amendRow: (row, { engine }) => (engine === "lsm" ? { ...row, errors: 5 } : row),
+  });
+  const args = [...SMALL, "--engines", "lsm,hashlog", "--dir", newDir(), "--json"];
+  const { exit, out } = await cliWith(fake, "choose", ...args);
+  expect([exit, JSON.parse(out).answer.engines]).toEqual([0, ["hashlog"]]);
+});
+
+test("if no engine is left, no result blocks the output folder", async () => {
+  const dir = newDir();
+  const places = ["--dir", path.join(dir, "data"), "--out", path.join(dir, "out")];
+  const args = [...SMALL, "--engines", "lmdb", "--durability", "memory", ...places, "--json"];
+  const { exit, out } = await cliWith(createFakeExecutor(), "choose", ...args);
+  expect([exit, out, fs.readdirSync(dir)]).toEqual([2, "", []]);
+});

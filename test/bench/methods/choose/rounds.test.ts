@@ -1,0 +1,78 @@
+// The rounds of a comparison and their stopping rule, on a fake executor.
+
+import { expect, test } from "vitest";
+import { measure } from "../../../../bench/methods/choose/measure.ts";
+import { SideBySide } from "../../../../bench/methods/choose/trials.ts";
+import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
+import { stopAfter } from "../../../../bench/run/scheduler.ts";
+import { createFakeExecutor } from "../../../support/fake-executor.ts";
+import { createHost } from "../../../support/side-by-side.ts";
+import { newDir } from "../../cli/new-dir.ts";
+
+function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
+  return new SideBySide({
+    engines: ["hashlog", "lsm"].map((name) => ({ name, engine: name, settings: {} })),
+    workloads: [{ name: "workloadc", records: 10, valueBytes: 100, properties: {} }],
+    shape: { warmupSeconds: 0, seconds: 0.5 },
+    load: { clients: 1, offer: { kind: "closed" } },
+    durability: "os",
+    cacheBytes: 2 ** 20,
+    seed: 1,
+    dir: newDir(),
+    ...createHost(host),
+  });
+}
+
+test("engines load one at a time, and share each round even without capacity", async () => {
+  const fake = createFakeExecutor();
+  let running = 0;
+  const runningAtStart: number[] = [];
+  const executeTrial: ExecuteTrial = async function* (...args) {
+    runningAtStart.push(++running);
+    yield* fake.executeTrial(...args);
+    running--;
+  };
+  const run = createComparison({ executeTrial });
+  await run.load();
+  await run.runRounds(stopAfter(2));
+  expect(runningAtStart).toEqual([1, 1, 1, 2, 1, 2]);
+  expect(fake.trials.map(({ runs }) => runs[0]!.seed)).toEqual([1, 1, 2, 2, 3, 3]);
+});
+
+test.each([
+  { seconds: 12, isClear: true, looks: [6], rounds: 6, errorShare: 0.2 },
+  { seconds: 12, isClear: false, looks: [6], rounds: 12, errorShare: 0.8 },
+  { seconds: 5, isClear: true, looks: [4], rounds: 4, errorShare: 0.2 },
+  { seconds: 1, isClear: true, looks: [], rounds: 4, errorShare: 0.8 },
+])("rounds of 1 s have at most one early look: %j", async ({ seconds, isClear, ...expected }) => {
+  const { executeTrial, trials } = createFakeExecutor();
+  const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
+  const looks: number[] = [];
+  const { records, errorShare } = await measure(run, {
+    seconds,
+    isDecided: ([first], share) => {
+      expect(share).toBe(0.2);
+      looks.push(first!.starts.length);
+      return isClear;
+    },
+  });
+  expect({ looks, rounds: records[0]!.starts.length, errorShare }).toEqual(expected);
+});
+
+test("an interrupted round gives no sample, but an engine that failed in it stays out", async () => {
+  const stop = new AbortController();
+  const fake = createFakeExecutor();
+  const executeTrial: ExecuteTrial = async function* (trial, ...others) {
+    const { engine, repeat } = trial.runs[0]!;
+    if (repeat === 3 && engine === "lsm") throw new Error("wrong value");
+    yield* fake.executeTrial(trial, ...others);
+    if (repeat === 3) stop.abort();
+  };
+  const run = createComparison({ executeTrial, signal: stop.signal });
+  await run.load();
+  await run.runRounds(stopAfter(5));
+  expect(run.records.map(({ starts, failure }) => [starts.length, failure])).toEqual([
+    [2, undefined],
+    [2, "wrong value"],
+  ]);
+});
