@@ -13,7 +13,7 @@ import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
 import { checkReadable } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
-import { StatusLine } from "../terminal/status-line.ts";
+import { ProgressDisplay } from "../terminal/progress-display.ts";
 import { markOf } from "./cluster/folder.ts";
 import { clusterProblems, isClusterFolder, storesWithin } from "./cluster/problems.ts";
 
@@ -44,16 +44,18 @@ export function verifyVerb(context: CliContext, done: (exit: Exit) => void): Com
 
 async function verify(context: CliContext, dir: string, flags: VerifyFlags): Promise<Exit> {
   checkReadable(dir);
-  const progress = new StatusLine(context);
+  const display = new ProgressDisplay(context);
   let report: VerifiedFolder;
   try {
-    const check = (each: string) => {
-      const onProgress = progress.showRead.bind(progress);
-      return verifyFolder({ dir: each, onProgress });
+    // There is no share, since some files are read several times.
+    const onProgress = (bytesRead: number, totalBytes: number) => {
+      const text = `read ${formatBytes(bytesRead)}; the folder has ${formatBytes(totalBytes)}`;
+      display.showStatus(text);
     };
+    const check = (each: string) => verifyFolder({ dir: each, onProgress });
     report = isClusterFolder(dir) ? await verifyCluster(dir, check) : await check(dir);
   } finally {
-    progress.clear();
+    display.clear();
   }
   const { liveRecords, stores, ...rest } = report;
   const document: VerifyDocument = {

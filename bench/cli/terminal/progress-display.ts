@@ -109,16 +109,12 @@ export class ProgressDisplay {
    *   than the last begins a new estimate.
    */
   showStatus(text: string, share?: number): void {
-    if (this.#options.isQuiet) return;
-    this.#estimateFromShare(share);
-    if (this.#hasBar) {
-      const line = this.#fit({ label: terminalLine(text), share });
-      if (line !== this.#drawn[0]) this.#draw([line]);
-    } else if (this.#terminal.clock.now() - this.#printedNs >= PLAIN_EVERY_NS) {
-      this.#printedNs = this.#terminal.clock.now();
-      const done = share === undefined ? "" : `, ${formatShare(share)}`;
-      this.printLine(`${text}${done}${this.#formatRemaining()}`);
-    }
+    this.#show(text, share, this.#terminal.clock.now() - this.#printedNs >= PLAIN_EVERY_NS);
+  }
+
+  /** Shows a status that plain output never omits. */
+  showStep(text: string, share?: number): void {
+    this.#show(text, share, true);
   }
 
   /** Prints a warning above the progress. */
@@ -157,11 +153,25 @@ export class ProgressDisplay {
     this.#isLineOpen = false;
   }
 
-  #estimateFromShare(share: number | undefined): void {
-    if (share === undefined || share < (this.#status?.share ?? 0)) {
-      this.#status = this.#remainingMs = undefined;
+  #show(text: string, share: number | undefined, isPlainDue: boolean): void {
+    if (this.#options.isQuiet) return;
+    this.#estimateFromShare(share);
+    if (this.#hasBar) {
+      const line = this.#fit({ label: terminalLine(text), share });
+      if (line !== this.#drawn[0]) this.#draw([line]);
+    } else if (isPlainDue) {
+      this.#printedNs = this.#terminal.clock.now();
+      this.printLine(`${text}${this.#formatRemaining()}`);
     }
-    if (share === undefined) return;
+  }
+
+  #estimateFromShare(share: number | undefined): void {
+    const isInProgress = share !== undefined && share < 1;
+    if (!isInProgress || share < (this.#status?.share ?? 0)) {
+      this.#status = undefined;
+      this.#remainingMs = undefined;
+    }
+    if (!isInProgress) return;
     this.#status ??= {
       share,
       estimator: new RemainingTime(this.#terminal.clock, (event) => {

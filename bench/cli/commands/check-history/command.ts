@@ -17,6 +17,7 @@ import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import type { JudgeOptions, JudgeTask } from "./check-file.ts";
 
 const EXAMPLE = `
@@ -118,14 +119,17 @@ async function judgeFiles(
     new URL("./thread.ts", import.meta.url),
     "a history did not fit in memory; shorten it, or lower --max-states",
   );
-  const interrupt = new Interrupt(context);
+  const display = new ProgressDisplay(context);
+  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   // A search cannot be interrupted, so its thread is terminated.
   interrupt.signal.addEventListener("abort", () => void thread.close());
-  for (const file of files) {
+  for (const [i, file] of files.entries()) {
+    // There is no share, since the time of one history says little about that of the next.
+    display.showStatus(`[${i + 1}/${files.length}] checking ${file} ...`);
     try {
       const result = await thread.run({ file, options });
       results.push(result);
-      onResult(result);
+      display.print(() => onResult(result));
     } catch (error) {
       if (interrupt.signal.aborted) break;
       const { exit, code, line } = failureOf(error);
@@ -136,6 +140,7 @@ async function judgeFiles(
       }
     }
   }
+  display.clear();
   if (failure === undefined && !interrupt.signal.aborted) thread.release();
   else await thread.close();
   interrupt.close();

@@ -29,9 +29,10 @@ import { partSchema } from "../../../spec/table.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
-import { type CliContext, terminalLine } from "../../context.ts";
+import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressView } from "../../terminal/progress.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 
 const EXAMPLE = `
 Examples:
@@ -75,10 +76,11 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
   const deadlineMs = 1000 * parseTimeIn("s", "--timeout", flags.timeout, { min: 0.1, max: 86_400 });
   checkEngineFile(specifier);
   const dataParent = checkDataFolder(context, "--dir", flags.dir);
-  const interrupt = new Interrupt(context);
+  const display = new ProgressDisplay(context);
+  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const dataDir = new DataDir(dataParent);
   try {
-    const view = new ConformProgress(context, flags.json !== true);
+    const progress = new CaseProgress(display, flags.json !== true);
     const startNs = context.clock.now();
     let isLoaded = false;
     const report = await superviseConformance({
@@ -90,16 +92,16 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
       onLoaded: (facts, cases) => {
         isLoaded = true;
         const chosen = chosenCases(cases, flags.filter);
-        view.loaded(titleOf(facts.policy, facts.name, facts.version), chosen.length);
+        progress.announce(titleOf(facts.policy, facts.name, facts.version), chosen.length);
         return chosen;
       },
-      onBegin: (name) => view.begin(name),
-      onResult: (result) => view.result(result),
+      onBegin: (name) => progress.begin(name),
+      onResult: (result) => progress.finish(result),
     }).catch((error) => {
       const waitedMs = (context.clock.now() - startNs) / 1e6;
       throw isLoaded || waitedMs < deadlineMs ? error : openHangs(specifier, deadlineMs, error);
     });
-    view.end();
+    display.clear();
     const found = documentOf(context.program, specifier, seed, report);
     // The short benchmark would hardly compact anything.
     const isEngine = found.policy === undefined;
@@ -113,6 +115,7 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
     else context.out(conformText(document, withBench));
     return exitOf(context, document, interrupt.signal.aborted);
   } finally {
+    display.clear();
     dataDir.close();
     interrupt.close();
   }
@@ -303,46 +306,39 @@ function benchmarkText({ records, rows }: ConformBenchmark): string {
   return lines.join("\n");
 }
 
-/** Prints one line per case to standard error, which shows where the suite is or hangs. */
-class ConformProgress {
-  readonly #context: CliContext;
-  readonly #showResults: boolean;
-  readonly #bar: boolean;
+/** Plain output has a line after this many cases. */
+const CASES_PER_STEP = 10;
+
+/** Shows the current case, so that the user sees where the suite hangs. */
+class CaseProgress {
+  readonly #display: ProgressDisplay;
+  readonly #printsFailures: boolean;
   #cases = 0;
   #number = 0;
 
-  constructor(context: CliContext, showResults: boolean) {
-    this.#context = context;
-    this.#showResults = showResults;
-    this.#bar = context.stderr.isTTY === true;
+  constructor(display: ProgressDisplay, printsFailures: boolean) {
+    this.#display = display;
+    this.#printsFailures = printsFailures;
   }
 
-  loaded(title: string, cases: number): void {
+  announce(title: string, cases: number): void {
     this.#cases = cases;
-    this.#context.stderr.write(`${terminalLine(title)}: ${cases} cases\n`);
+    this.#display.printLine(`${title}: ${cases} cases`);
   }
 
+  /** Shows no share, since a few cases take most of the time. */
   begin(name: string): void {
     this.#number++;
-    if (this.#bar) this.#draw(`[${this.#number}/${this.#cases}] ${name} ...`);
+    this.#display.showStatus(`${this.#count} ${name} ...`);
   }
 
-  result(result: SupervisedResult): void {
-    this.#draw("");
-    if (result.outcome === "failed" && this.#showResults) {
-      this.#context.stderr.write(`[${this.#number}/${this.#cases}] FAIL ${result.name}\n`);
-    } else if (!this.#bar && this.#number % 10 === 0) {
-      this.#context.stderr.write(`[${this.#number}/${this.#cases}]\n`);
-    }
+  finish({ outcome, name }: SupervisedResult): void {
+    if (outcome === "failed" && this.#printsFailures) {
+      this.#display.printLine(`${this.#count} FAIL ${name}`);
+    } else if (this.#number % CASES_PER_STEP === 0) this.#display.showStep(this.#count);
   }
 
-  end(): void {
-    this.#draw("");
-  }
-
-  #draw(text: string): void {
-    if (!this.#bar) return;
-    const width = (this.#context.stderr.columns ?? 80) - 1;
-    this.#context.stderr.write(`\r\x1b[K${text.slice(0, width)}`);
+  get #count(): string {
+    return `[${this.#number}/${this.#cases}]`;
   }
 }

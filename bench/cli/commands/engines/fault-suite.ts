@@ -27,6 +27,7 @@ import { checkDataFolder, checkReportFolder } from "../../../system/folders.ts";
 import { Exit, oneOf, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { saveFaults } from "./fault-report.ts";
 
 const MAX_MS = 300_000;
@@ -121,7 +122,8 @@ export async function runFaultSuite(
   const environment = captureEnvironment(dataParent);
   const skipped: FaultResult["skipped"] = [];
   const engines = await loadEngines(plan, flags.setting, skipped);
-  const interrupt = new Interrupt(context);
+  const display = new ProgressDisplay(context);
+  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const { signal } = interrupt;
   const data = new DataDir(dataParent);
   let rows: FaultRow[];
@@ -129,9 +131,15 @@ export async function runFaultSuite(
     const dir = data.emptyDir("faults");
     fs.mkdirSync(dir, { recursive: true });
     rows = await hurtAll(context, plan, {
-      ...{ engines, skipped, dir, signal, settings: flags.setting },
+      engines,
+      skipped,
+      dir,
+      signal,
+      display,
+      settings: flags.setting,
     });
   } finally {
+    display.clear();
     interrupt.close();
     data.close();
   }
@@ -163,6 +171,7 @@ interface Ground {
   readonly skipped: FaultResult["skipped"];
   readonly dir: string;
   readonly signal: AbortSignal;
+  readonly display: ProgressDisplay;
   /** The values of `--setting`, each as the user wrote it. */
   readonly settings: readonly string[];
 }
@@ -171,7 +180,7 @@ interface Ground {
 async function hurtAll(
   context: CliContext,
   plan: Plan,
-  { engines, skipped, dir, signal, settings }: Ground,
+  { engines, skipped, dir, signal, display, settings }: Ground,
 ): Promise<FaultRow[]> {
   const { faults, only, durability, seconds, seed } = plan;
   const atOnce = Math.min(os.availableParallelism(), engines.length);
@@ -198,8 +207,10 @@ async function hurtAll(
     const { engine, fault, cases } = row;
     const found = `${formatCount(cases)} cases, ${liesOf(row)} wrong`;
     const text = cases === 0 ? "not tried" : found;
-    context.warn(`[${++done}/${total}] ${engine} ${fault}: ${text}`);
+    done++;
+    display.showStep(`[${done}/${total}] ${engine} ${fault}: ${text}`, done / total);
   };
+  display.showStatus(`[0/${total}] ...`, 0);
   const next = engines.values();
   const work = async (): Promise<void> => {
     for (const engine of next) {

@@ -2,7 +2,6 @@
 
 import path from "node:path";
 import { Command } from "commander";
-import { formatDuration } from "../../../../reports/text/format.ts";
 import { baseOf } from "../../../methods/gate/base-version.ts";
 import { wordsOfBase } from "../../../methods/gate/new-engines.ts";
 import {
@@ -26,6 +25,7 @@ import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/setting-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import {
   addOutputs,
   addRules,
@@ -108,7 +108,8 @@ async function compareVersions(
   }
   const note = `base is ${found.version}, ${found.reason}`;
   context.warn(note);
-  const interrupt = new Interrupt({ clock: context.clock, warn: context.warn });
+  const display = new ProgressDisplay(context, { mayEndEarly: true });
+  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const { signal } = interrupt;
   const parent = path.resolve("results");
   removeDeadWorktrees(parent);
@@ -129,12 +130,14 @@ async function compareVersions(
     const old = await wordsOfBase(words, dirs);
     if (old !== words) context.warn("base lacks an engine that head has: it is new");
     const measure = measureOf({ base, head }, { words, old, env, signal, ...flags });
-    const progress = new TrialProgress(context, maxRuns);
     const judgement = await runTrial({
-      ...{ ...judging, maxRuns, ...(old !== words && { allowNew: true }) },
-      measure: (sides, round) => progress.around(round, () => measure(sides, round)),
-      onLook: (look) => progress.look(look),
+      ...judging,
+      maxRuns,
+      ...(old !== words && { allowNew: true }),
+      measure: withProgress(measure, display, maxRuns),
+      onLook: (look) => display.warn(formatLook(look)),
     });
+    display.clear();
     if (judgement !== undefined) {
       const noted = { ...judgement, notes: [note, ...judgement.notes] };
       return tellJudgement(context, noted, flags, { base: found });
@@ -142,6 +145,7 @@ async function compareVersions(
     context.warn("interrupted: no verdict");
     return Exit.interrupted;
   } finally {
+    display.clear();
     for (const each of open) each.close();
     room.close();
     interrupt.close();
@@ -188,52 +192,30 @@ function parseEnv(flag: string, pairs: readonly string[]): Record<string, string
   );
 }
 
-// Shows the progress of a trial: one line per pair of runs, and the changes seen at each look.
+/** @param maxRuns the largest number of runs per version and round */
+function withProgress(
+  measure: MeasurePair,
+  display: ProgressDisplay,
+  maxRuns: number,
+): MeasurePair {
+  const pairsByRound = { 1: 0, 2: 0 };
+  return async (order, round) => {
+    const prefix = round === 1 ? "" : "second round, ";
+    const describe = (pairs: number) => `${prefix}${pairs} of at most ${maxRuns} runs of each`;
+    if (pairsByRound[round] === 0) display.showStatus(describe(0), 0);
+    const pair = await measure(order, round);
+    const pairs = ++pairsByRound[round];
+    display.showStep(describe(pairs), pairs / maxRuns);
+    return pair;
+  };
+}
 
-class TrialProgress {
-  readonly #context: CliContext;
-  readonly #maxRuns: number;
-  #round: Look["round"] = 1;
-  /** Number of pairs of runs in this round. */
-  #pairs = 0;
-  #spentNs = 0;
-
-  /** @param maxRuns largest number of runs per version and round. */
-  constructor(context: CliContext, maxRuns: number) {
-    this.#context = context;
-    this.#maxRuns = maxRuns;
-  }
-
-  /** Runs a pair and reports it when done. */
-  async around<T>(round: Look["round"], run: () => Promise<T>): Promise<T> {
-    if (round !== this.#round) {
-      this.#round = round;
-      this.#pairs = this.#spentNs = 0;
-    }
-    const beganNs = this.#context.clock.now();
-    const result = await run();
-    this.#spentNs += this.#context.clock.now() - beganNs;
-    this.#pairs++;
-    this.#tell();
-    return result;
-  }
-
-  look({ runs, judgement }: Look): void {
-    const compared = judgement.metrics.filter(({ isNew }) => !isNew);
-    const changes = compared.map(({ name, ratio, verdict }) => {
-      if (ratio === undefined) return `${name} ${verdict}`;
-      const percent = (100 * (ratio - 1)).toFixed(1);
-      return `${name} ${ratio > 1 ? "+" : ""}${percent} %`;
-    });
-    const told = changes.length === 0 ? "all is new" : changes.join(", ");
-    this.#context.warn(`after ${runs} runs of each: ${told}`);
-  }
-
-  #tell(): void {
-    const pairs = this.#pairs;
-    const left = (this.#spentNs / pairs) * (this.#maxRuns - pairs);
-    const round = this.#round === 1 ? "" : "second round, ";
-    const most = left > 0 ? `, ${formatDuration(left / 1e6)} more at most` : "";
-    this.#context.warn(`${round}${pairs} of at most ${this.#maxRuns} runs of each${most}`);
-  }
+function formatLook({ runs, judgement }: Look): string {
+  const compared = judgement.metrics.filter(({ isNew }) => !isNew);
+  const changes = compared.map(({ name, ratio, verdict }) => {
+    if (ratio === undefined) return `${name} ${verdict}`;
+    const percent = (100 * (ratio - 1)).toFixed(1);
+    return `${name} ${ratio > 1 ? "+" : ""}${percent} %`;
+  });
+  return `after ${runs} runs of each: ${changes.length === 0 ? "all is new" : changes.join(", ")}`;
 }

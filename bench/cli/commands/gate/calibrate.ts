@@ -19,6 +19,7 @@ import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import {
   addRules,
   DEFAULT_WORDS,
@@ -110,19 +111,21 @@ async function runsOf(
   }
   const command = await measuredWords(context, words);
   const count = parseCount("--runs", flags.runs, { min: RUNS_MIN, max: 10_000 });
-  const interrupt = new Interrupt({ clock: context.clock, warn: context.warn });
+  const display = new ProgressDisplay(context);
+  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const sets: RunSet[] = [];
   try {
     while (sets.length < count) {
+      display.showStatus(`${sets.length} of ${count} runs`, sets.length / count);
       const { signal } = interrupt;
       const dir = process.cwd();
       const program = programIn(dir);
       const set = await measureRun({ dir, program, words: command, env: {}, signal });
       if (set === undefined) break;
       sets.push(set);
-      if (sets.length % 5 === 0) context.warn(`${sets.length} of ${count} runs`);
     }
   } finally {
+    display.clear();
     interrupt.close();
   }
   return sets.length < RUNS_MIN ? undefined : mergeRuns(sets);

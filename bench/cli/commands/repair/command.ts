@@ -12,13 +12,13 @@ import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
 import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
 import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
 import type { RepairDocument } from "../../../../reports/model/repair.ts";
-import { formatCount, shellWord } from "../../../../reports/text/format.ts";
+import { formatBytes, formatCount, shellWord } from "../../../../reports/text/format.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkReadable, warnOfLeftovers } from "../../../system/folders.ts";
 import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { StatusLine } from "../../terminal/status-line.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { isClusterFolder } from "../cluster/problems.ts";
 import { hasLoss, type RepairedCluster, repairCluster, vouchersIn } from "./cluster.ts";
 
@@ -67,12 +67,12 @@ async function repair(
   const home = deepestFolder(parent);
   warnOfLeftovers(context, parent);
   const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
-  const progress = new StatusLine(context);
+  const display = new ProgressDisplay(context);
   const work = new DataDir(parent);
   try {
     const { signal } = interrupt;
     const temporary = path.join(work.path, "repaired");
-    const onRead = reader(dir, progress);
+    const onRead = showBytesRead(dir, display);
     const repairOne = (options: Parameters<typeof repairStore>[0]): Promise<RepairedStore> =>
       repairStore({ ...options, onRead, signal });
     const found = await repairFolder(dir, temporary, out, flags.engine, repairOne);
@@ -81,18 +81,18 @@ async function repair(
       signal.throwIfAborted();
       publish(temporary, out, home);
     }
-    progress.clear();
+    display.clear();
     context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(document));
     if (document.saved === "all") return Exit.ok;
     if (flags.json === true) context.warn(verdict(document));
     return document.saved === "part" ? Exit.bad : Exit.cannotTell;
   } catch (error) {
     if (!interrupt.signal.aborted) throw error;
-    progress.clear();
+    display.clear();
     context.warn(`interrupted: ${out} was not written`);
     return Exit.interrupted;
   } finally {
-    progress.clear();
+    display.clear();
     work.close();
     interrupt.close();
   }
@@ -117,14 +117,15 @@ function deepestFolder(dir: string): string {
   return found;
 }
 
-function reader(dir: string, progress: StatusLine): (bytes: number) => void {
+/** Shows no share, since a repair reads some files several times. */
+function showBytesRead(dir: string, display: ProgressDisplay): (bytes: number) => void {
   const isFolder = fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
   const files = isFolder ? dataFiles(nodeFileSystem, dir) : [];
-  const there = files.reduce((sum, file) => sum + fs.statSync(file).size, 0);
-  let read = 0;
+  const totalBytes = files.reduce((sum, file) => sum + fs.statSync(file).size, 0);
+  let bytesRead = 0;
   return (bytes) => {
-    read += bytes;
-    progress.showRead(read, there);
+    bytesRead += bytes;
+    display.showStatus(`read ${formatBytes(bytesRead)}; the folder has ${formatBytes(totalBytes)}`);
   };
 }
 

@@ -17,6 +17,7 @@ import {
 import { Random } from "../../../../workloads/random.ts";
 import { captureEnvironment } from "../../../doctor/environment.ts";
 import { makeResult } from "../../../measure/result.ts";
+import type { Timer } from "../../../measure/timer.ts";
 import { saveReport } from "../../../run/save-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { parseCount, parseIndexes, parseTimeIn } from "../../../spec/numbers.ts";
@@ -25,6 +26,7 @@ import { readInput } from "../../../system/input-file.ts";
 import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { onlyFlags, simDocument, simText } from "./document.ts";
 import type { SimNote, SimTask } from "./thread.ts";
 
@@ -39,7 +41,7 @@ const ROWS_MAX = 12;
 
 const MS_PER_MINUTE = 60_000;
 const HOURS_PER_YEAR = 24 * 365.25;
-const PROGRESS_EVERY_NS = 5e9;
+const STATUS_EVERY_NS = 2e9;
 
 const EXAMPLE = `
 Scenarios:
@@ -147,8 +149,9 @@ async function runSimulation(
     new URL("./thread.ts", import.meta.url),
     "the run did not fit in memory; take fewer --minutes, and more --seeds instead",
   );
-  const interrupt = new Interrupt(context);
-  const progress = new SimProgress(context, task);
+  const display = new ProgressDisplay(context);
+  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
+  const progress = new SimProgress(display, context.timer, task);
   const rows: Row[] = [];
   try {
     const result = await thread.run(
@@ -156,9 +159,9 @@ async function runSimulation(
       interrupt.signal,
       (note) => {
         if (note.kind === "row") rows.push(note.row);
-        else progress.tell(note);
+        else progress.receive(note);
       },
-      (_stream, text) => context.stderr.write(text),
+      (stream, text) => display.onEvent({ type: "output", stream, text }),
     );
     thread.release();
     return { result, rows };
@@ -256,60 +259,70 @@ function checkHistories(dir: string | undefined, firstSeed: number, seeds: numbe
   }
 }
 
-/** Prints violations and occasional progress to standard error. */
+/** Prints violations, and shows how far the simulation is. */
 class SimProgress {
-  readonly #context: CliContext;
+  readonly #display: ProgressDisplay;
+  readonly #timer: Timer;
   readonly #task: SimTask;
   #reached = { seed: 0, virtualMs: 0 };
   #shownMs = 0;
+  #share = 0;
   #cancel: () => void;
 
-  constructor(context: CliContext, task: SimTask) {
-    this.#context = context;
+  constructor(display: ProgressDisplay, timer: Timer, task: SimTask) {
+    this.#display = display;
+    this.#timer = timer;
     this.#task = task;
-    this.#cancel = this.#later();
+    this.#cancel = this.#scheduleStatus();
   }
 
-  tell(note: Exclude<SimNote, { readonly kind: "row" }>): void {
+  receive(note: Exclude<SimNote, { readonly kind: "row" }>): void {
+    const { seeds } = this.#task;
     if (note.kind === "time") this.#reached = note;
-    else if (note.kind === "attempt") this.#line(note.line);
-    else if (note.kind === "seed") this.#line(`${note.done} of ${this.#task.seeds} seeds`);
-    else {
+    else if (note.kind === "attempt") this.#display.printLine(note.line);
+    else if (note.kind === "seed") {
+      this.#display.showStep(`${note.done} of ${seeds} seeds`, this.#advance(note.done));
+    } else {
       for (const checker of note.checkers) {
-        this.#context.warn(`seed ${note.seed}: ${checker} is violated`);
+        this.#display.warn(`seed ${note.seed}: ${checker} is violated`);
       }
     }
   }
 
   close(): void {
     this.#cancel();
+    this.#display.clear();
   }
 
-  #later(): () => void {
-    return this.#context.timer.after(PROGRESS_EVERY_NS, () => {
-      this.#show();
-      this.#cancel = this.#later();
+  /** A timer drives the status, since the thread sends nothing while its checkers run. */
+  #scheduleStatus(): () => void {
+    return this.#timer.after(STATUS_EVERY_NS, () => {
+      this.#showStatus();
+      this.#cancel = this.#scheduleStatus();
     });
   }
 
-  #show(): void {
+  #showStatus(): void {
     const { seed, virtualMs } = this.#reached;
     const { firstSeed, seeds, minutes } = this.#task;
     if (virtualMs === 0) return;
-    // Virtual time stands still while judges run.
-    const doing = virtualMs === this.#shownMs ? ", checking the history" : "";
+    // Virtual time stands still while the checkers run.
+    const activity = virtualMs === this.#shownMs ? ", checking the history" : "";
     this.#shownMs = virtualMs;
-    const reached = (virtualMs / MS_PER_MINUTE).toFixed(2);
+    const reached = virtualMs / MS_PER_MINUTE;
     const at =
-      virtualMs <= minutes * MS_PER_MINUTE
-        ? `at ${reached} of ${minutes} virtual minutes`
+      reached <= minutes
+        ? `at ${reached.toFixed(2)} of ${minutes} virtual minutes`
         : `after its ${minutes} virtual minutes, waiting for the last answers`;
     const place = seeds === 1 ? "" : ` (${seed - firstSeed + 1} of ${seeds})`;
-    this.#line(`seed ${seed}${place}: ${at}${doing}`);
+    const share = this.#advance(seed - firstSeed + Math.min(1, reached / minutes));
+    this.#display.showStatus(`seed ${seed}${place}: ${at}${activity}`, share);
   }
 
-  #line(text: string): void {
-    this.#context.stderr.write(`${text}\n`);
+  /** Returns the share that is done. It never falls, since that would begin a new estimate. */
+  #advance(seedsDone: number): number {
+    this.#share = Math.max(this.#share, seedsDone / this.#task.seeds);
+    return this.#share;
   }
 }
 
