@@ -1,12 +1,9 @@
-// Estimates the time until the end of a benchmark, or of other work. The work that is left takes as
-// long as the work so far did, and the estimate follows a change of that time gradually.
+// Smooths the estimates of the time until the end of a benchmark, or of other work. The estimate
+// counts down with the clock, and follows a correction gradually.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { BenchEvent } from "./events.ts";
 
-/** The plan counts like so much work at the expected pace, so that the first moments weigh little. */
-const PRIOR_SHARE = 0.1;
-const PRIOR_MS_MAX = 10_000;
 /** Without a plan, the first estimate waits for this share of the work, or for this time. */
 const SAMPLE_SHARE = 0.02;
 const SAMPLE_MS = 10_000;
@@ -34,27 +31,17 @@ export class RemainingTime {
     this.#startNs = clock.now();
   }
 
-  /** For work with a plan. Work is counted in the milliseconds that the plan expected of it. */
-  update(doneWorkMs: number, leftWorkMs: number): void {
-    const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_SHARE * (doneWorkMs + leftWorkMs));
-    const pace = (this.#elapsedMs + priorMs) / (doneWorkMs + priorMs);
-    this.#approach(leftWorkMs * pace);
-  }
-
-  /** For work without a plan. The first call gives the share, 0 to 1, that was done at the start. */
+  /** For work without a plan. The first call gives the share, 0 to 1, done at the start. */
   updateShare(share: number): void {
     this.#firstShare ??= share;
     const done = share - this.#firstShare;
     const elapsedMs = this.#elapsedMs;
     if (elapsedMs < (done < SAMPLE_SHARE ? SAMPLE_MS : EMIT_EVERY_MS)) return;
-    this.#approach((elapsedMs * (1 - share)) / done);
+    this.update((elapsedMs * (1 - share)) / done);
   }
 
-  get #elapsedMs(): number {
-    return (this.#clock.now() - this.#startNs) / 1e6;
-  }
-
-  #approach(targetMs: number): void {
+  /** @param targetMs the best current estimate, which may jump */
+  update(targetMs: number): void {
     const atMs = this.#elapsedMs;
     const last = this.#last;
     if (!Number.isFinite(targetMs)) return;
@@ -71,5 +58,9 @@ export class RemainingTime {
     }
     this.#last = { atMs, remainingMs };
     this.#emit({ type: "estimate", remainingMs });
+  }
+
+  get #elapsedMs(): number {
+    return (this.#clock.now() - this.#startNs) / 1e6;
   }
 }

@@ -108,7 +108,7 @@ export class Scheduler {
 
   constructor(options: SchedulerOptions) {
     this.#options = options;
-    this.#meter = new WorkMeter(options.virtualAtOnce);
+    this.#meter = new WorkMeter(options.clock, options.virtualAtOnce);
   }
 
   /** Whether the journal has this trial, so that it will not run. */
@@ -143,9 +143,12 @@ export class Scheduler {
       if (needed <= 0) break;
       const round = new Round(await schedule.planRound(rounds), stopsAtError);
       this.#restore(round);
-      const workMs = this.#meter.estimateMs(round.listPending().flatMap(({ runs }) => runs));
-      const fullMs = this.#meter.estimateMs(round.trials.flatMap(({ runs }) => runs));
-      this.#meter.setScheduled(workMs + (needed - 1) * fullMs, rounds === 0);
+      this.#meter.setScheduled({
+        pending: round.listPending().flatMap(({ runs }) => runs),
+        round: round.trials.flatMap(({ runs }) => runs),
+        laterRounds: needed - 1,
+        isNew: rounds === 0,
+      });
       await this.#runRound(round);
       results.push(...round.listResults());
       schedule.onRound?.(round.listResults());

@@ -1,8 +1,25 @@
 // Tracks how much of the planned work is done, for the estimate of the remaining time.
+//
+// Work is counted in the milliseconds that the plan expected of it, and the pace is the real time
+// that one such millisecond has taken so far. Loading and measuring each have their own pace: a
+// slow load says nothing about a run that ends by the clock.
 
+import type { Clock } from "../../engines/storage/machine.ts";
 import type { Progress, RunProgress } from "../measure/progress.ts";
 import { type EstimatedRun, estimateMs, estimatePhases, type RateOf } from "./estimate.ts";
 import type { RemainingTime } from "./remaining-time.ts";
+
+/** The pace includes the plan until so much work is done, so the first moments weigh little. */
+const PRIOR_SHARE = 0.1;
+const PRIOR_MS_MAX = 5000;
+/** A search that overruns its plan stays at this share. */
+const SEARCH_SHARE_MAX = 0.9;
+
+const KINDS = ["load", "measure"] as const;
+type Kind = (typeof KINDS)[number];
+
+/** Milliseconds by kind of work. */
+type Work = Record<Kind, number>;
 
 export interface TrialMeter {
   /** Passes all calls on, and counts the work that they report. */
@@ -13,19 +30,37 @@ export interface TrialMeter {
   finish(): void;
 }
 
+export interface ScheduledWork {
+  /** The runs of the current round that have yet to run. */
+  readonly pending: readonly EstimatedRun[];
+  /** All runs of the current round, which later rounds are expected to repeat. */
+  readonly round: readonly EstimatedRun[];
+  readonly laterRounds: number;
+  /** Whether the work comes out of the plan; otherwise it corrects the current schedule. */
+  readonly isNew: boolean;
+}
+
 export class WorkMeter {
   /** The speed of the engines on this machine, as far as they were tried. */
   rateOf: RateOf = () => undefined;
+  readonly #clock: Clock;
   readonly #virtualAtOnce: number;
   #remaining: RemainingTime | undefined;
-  #doneMs = 0;
+  readonly #done: Work = { load: 0, measure: 0 };
+  /** The real time of the work that is done. */
+  readonly #spent: Work = { load: 0, measure: 0 };
+  #chargedNs: number;
+  /** What each running trial is doing. A trial that waits for others is absent. */
+  readonly #activities = new Map<RunProgress, Kind | "unplanned">();
   /** The rest of the current schedule. */
-  #scheduledMs = 0;
+  readonly #scheduled: Work = { load: 0, measure: 0 };
   /** The part of the plan that later schedules will have. */
   #laterMs = 0;
 
-  constructor(virtualAtOnce: number) {
+  constructor(clock: Clock, virtualAtOnce: number) {
+    this.#clock = clock;
     this.#virtualAtOnce = virtualAtOnce;
+    this.#chargedNs = clock.now();
   }
 
   estimateMs(runs: readonly EstimatedRun[]): number {
@@ -35,38 +70,65 @@ export class WorkMeter {
   begin(remaining: RemainingTime, totalMs: number): void {
     this.#remaining = remaining;
     this.#laterMs = totalMs;
-    this.#advance(0);
+    this.#chargedNs = this.#clock.now();
+    if (totalMs > 0) remaining.update(totalMs);
   }
 
-  /** @param isNew whether the work comes out of the plan; otherwise it corrects the schedule */
-  setScheduled(workMs: number, isNew: boolean): void {
-    if (isNew) this.#laterMs = Math.max(0, this.#laterMs - workMs);
-    this.#scheduledMs = workMs;
+  setScheduled({ pending, round, laterRounds, isNew }: ScheduledWork): void {
+    const [now, later] = [this.#estimateWork(pending), this.#estimateWork(round)];
+    for (const kind of KINDS) this.#scheduled[kind] = now[kind] + laterRounds * later[kind];
+    if (isNew) this.#laterMs = Math.max(0, this.#laterMs - sum(this.#scheduled));
   }
 
   meterTrial(runs: readonly EstimatedRun[], progress: RunProgress): TrialMeter {
     let finished = 0;
-    let countedMs = 0;
     let isMeasured = false;
-    const count = (currentShare: number) => {
-      const currentMs = this.estimateMs(runs.slice(finished, finished + 1));
-      const doneMs = this.estimateMs(runs.slice(0, finished)) + currentShare * currentMs;
-      this.#advance(Math.max(0, doneMs - countedMs));
-      countedMs = Math.max(countedMs, doneMs);
+    let runStartNs = this.#clock.now();
+    const counted: Work = { load: 0, measure: 0 };
+    const count = (phaseShare: number) => {
+      const run = runs[finished];
+      const before = this.#estimateWork(runs.slice(0, finished));
+      const current = this.#estimateWork(run === undefined ? [] : [run]);
+      const shares = isMeasured
+        ? { load: 1, measure: phaseShare }
+        : { load: phaseShare, measure: 0 };
+      if (run?.search !== undefined) {
+        // A search repeats its phases an unknown number of times, so only time shows its progress.
+        const elapsedMs = (this.#clock.now() - runStartNs) / 1e6;
+        shares.measure = Math.min(SEARCH_SHARE_MAX, elapsedMs / current.measure);
+      }
+      for (const kind of KINDS) {
+        const addedMs = Math.max(0, before[kind] + shares[kind] * current[kind] - counted[kind]);
+        counted[kind] += addedMs;
+        this.#done[kind] += addedMs;
+        this.#scheduled[kind] = Math.max(0, this.#scheduled[kind] - addedMs);
+      }
+      this.#updateEstimate();
+    };
+    const beginPhase = (measured: boolean) => {
+      this.#chargeTime();
+      isMeasured = measured;
+      this.#activities.set(progress, findActivity(runs[finished], measured));
     };
     const finishRuns = (number: number) => {
+      this.#chargeTime();
+      this.#activities.delete(progress);
       finished = number;
+      isMeasured = false;
+      runStartNs = this.#clock.now();
       count(0);
     };
+    beginPhase(false);
     return {
       progress: {
         ...progress,
         begin: (label, measured) => {
-          isMeasured = measured;
+          beginPhase(measured);
+          count(0);
           progress.begin(label, measured);
         },
         update: (state) => {
-          count(this.#findShare(runs[finished], state, isMeasured));
+          count(findShare(state, isMeasured ? runs[finished]?.workload.seconds : undefined));
           progress.update(state);
         },
       },
@@ -75,21 +137,60 @@ export class WorkMeter {
     };
   }
 
-  /** The share of a run, 0 to 1, that is done when its current phase is in this state. */
-  #findShare(run: EstimatedRun | undefined, state: Progress, isMeasured: boolean): number {
-    // A search for a rate repeats its phases an unknown number of times.
-    if (run === undefined || run.search !== undefined) return 0;
-    const { loadMs, measureMs } = estimatePhases(run, this.rateOf(run));
-    const { seconds = Number.POSITIVE_INFINITY } = run.workload;
-    const byCount = state.total > 0 ? state.finished / state.total : 0;
-    const share = Math.min(1, Math.max(byCount, isMeasured ? state.elapsedNs / 1e9 / seconds : 0));
-    const doneMs = isMeasured ? loadMs + share * measureMs : share * loadMs;
-    return doneMs > 0 ? doneMs / (loadMs + measureMs) : 0;
+  #estimateWork(runs: readonly EstimatedRun[]): Work {
+    const work = { load: 0, measure: 0 };
+    for (const run of runs) {
+      const totalMs = this.estimateMs([run]);
+      const { loadMs, measureMs } = estimatePhases(run, this.rateOf(run));
+      const hasLoad = run.search === undefined && loadMs > 0;
+      const load = hasLoad ? totalMs / (1 + measureMs / loadMs) : 0;
+      work.load += load;
+      work.measure += totalMs - load;
+    }
+    return work;
   }
 
-  #advance(workMs: number): void {
-    this.#doneMs += workMs;
-    this.#scheduledMs = Math.max(0, this.#scheduledMs - workMs);
-    this.#remaining?.update(this.#doneMs, this.#scheduledMs + this.#laterMs);
+  /** Divides the time since the last call among the running trials. */
+  #chargeTime(): void {
+    const nowNs = this.#clock.now();
+    const ms = (nowNs - this.#chargedNs) / 1e6;
+    this.#chargedNs = nowNs;
+    // The time between runs, such as that to close a store, recurs as often as loads do.
+    if (this.#activities.size === 0) this.#spent.load += ms;
+    for (const activity of this.#activities.values()) {
+      if (activity !== "unplanned") this.#spent[activity] += ms / this.#activities.size;
+    }
   }
+
+  #updateEstimate(): void {
+    this.#chargeTime();
+    const knownMs = sum(this.#done) + sum(this.#scheduled);
+    if (knownMs + this.#laterMs === 0) return;
+    let remainingMs = knownMs === 0 ? this.#laterMs : 0;
+    for (const kind of KINDS) {
+      const [doneMs, scheduledMs] = [this.#done[kind], this.#scheduled[kind]];
+      if (doneMs + scheduledMs === 0) continue;
+      // Later schedules are expected to have the same mix of work as those so far.
+      const leftMs = scheduledMs + (this.#laterMs * (doneMs + scheduledMs)) / knownMs;
+      const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_SHARE * (doneMs + leftMs));
+      const assumedMs = Math.max(0, priorMs - doneMs);
+      remainingMs += (leftMs * (this.#spent[kind] + assumedMs)) / (doneMs + assumedMs);
+    }
+    this.#remaining?.update(remainingMs);
+  }
+}
+
+function sum({ load, measure }: Work): number {
+  return load + measure;
+}
+
+function findActivity(run: EstimatedRun | undefined, isMeasured: boolean): Kind | "unplanned" {
+  if (run === undefined) return "unplanned";
+  return isMeasured || run.search !== undefined ? "measure" : "load";
+}
+
+/** The share of a phase, 0 to 1, that is done. It ends at its count, or after `seconds`. */
+function findShare(state: Progress, seconds = Number.POSITIVE_INFINITY): number {
+  const byCount = state.total > 0 ? state.finished / state.total : 0;
+  return Math.min(1, Math.max(byCount, state.elapsedNs / 1e9 / seconds));
 }

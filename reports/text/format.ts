@@ -97,7 +97,7 @@ export function formatDuration(ms: number | undefined): string {
   return `${Math.floor(minutes / 60)}${THIN_SPACE}h ${minutes % 60}${THIN_SPACE}min`;
 }
 
-/** An estimate as `5 s`, `45 s`, `4 min`, `2.5 h`: in steps that match its precision, never zero. */
+/** Formats an estimate in coarse steps, and never as zero: `5 s`, `45 s`, `4 min`, `2.5 h`. */
 export function formatRoughly(ms: number): string {
   if (!Number.isFinite(ms)) return ABSENT;
   const seconds = 5 * Math.max(1, Math.ceil(ms / 5000));

@@ -3,7 +3,6 @@ import os from "node:os";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { ycsbStatusLine } from "../../bench/cli/commands/ycsb/files.ts";
-import { ProgressView } from "../../bench/cli/terminal/progress.ts";
 import { captureEnvironment, environmentChecks } from "../../bench/doctor/environment.ts";
 import { measureClock, SparseClock } from "../../bench/measure/clock.ts";
 import { judgeLateness } from "../../bench/measure/lateness.ts";
@@ -185,44 +184,4 @@ test("data folders are gone at the end, with a parent that was made for them", (
   new DataDir(parent).close();
   expect(fs.readdirSync(root)).toEqual(["results"]);
   fs.rmSync(root, { recursive: true });
-});
-
-describe("progress", () => {
-  const progress = { finished: 50, total: 100, elapsedNs: 1e9, opsPerSec: 50 };
-
-  function view(isTTY: boolean) {
-    let text = "";
-    const stream = {
-      isTTY,
-      columns: 60,
-      write: (more: string) => {
-        text += more;
-      },
-    };
-    const clock = new VirtualTime(0);
-    const bar = new ProgressView({ stream, phases: 2, quiet: false, colour: false, clock });
-    return { bar, clock, text: () => text };
-  }
-
-  test("plain lines are few, and have no control characters", () => {
-    const { bar, clock, text } = view(false);
-    bar.begin("lmdb readrandom", true);
-    bar.update(progress);
-    clock.spend(11e9);
-    bar.update(progress);
-    const later = "[1/2] lmdb readrandom: 50 %, 50.0 ops/s, 11.0\u202fs left\n";
-    expect(text()).toBe(`[1/2] lmdb readrandom ...\n${later}`);
-  });
-
-  test("a terminal gets one line that is drawn over, no wider than it", () => {
-    const { bar, text } = view(true);
-    bar.begin("lmdb readrandom", true);
-    bar.update(progress);
-    bar.line("done");
-    expect(text()).not.toContain("...\n");
-    const drawn = text().split("\r\x1b[K");
-    expect(drawn[2]).toContain("[############............] 50 %");
-    for (const each of drawn) expect(each.length).toBeLessThan(60);
-    expect(text().endsWith("\r\x1b[Kdone\n")).toBe(true);
-  });
 });

@@ -1,6 +1,6 @@
-// Shows the progress of every command on standard error: a bar on a terminal, otherwise plain lines.
-// Benchmarks send events, and other work shows a status. `--watch` adds metrics of the engine below
-// the bar, or to the lines.
+// Shows the progress of every command on standard error: a bar on a terminal, otherwise plain
+// lines. Benchmarks send events, and other work shows a status. `--watch` adds metrics of the
+// engine below the bar, or to the lines.
 //
 // The terminal's modes are never changed (hidden cursor, alternate screen), so it stays usable
 // however the process ends.
@@ -64,7 +64,8 @@ export class ProgressDisplay {
   #runs: number | undefined;
   #startedRuns = 0;
   #remainingMs: number | undefined;
-  /** The end that the user was last given, on the clock. */
+  /** The estimated end on the clock, and the end that the user was last given. */
+  #endMs: number | undefined;
   #announcedEndMs: number | undefined;
   /** Lines on the terminal that will be overwritten; the cursor is behind or below them. */
   #drawn: readonly string[] = [];
@@ -210,6 +211,7 @@ export class ProgressDisplay {
       this.#printedNs = nowNs;
       const state = `${formatDone(progress)}, ${formatSpeed(progress)}`;
       this.printLine(`${label}: ${state}${this.#formatRemaining()}`);
+      this.#announcedEndMs = this.#endMs;
     }
   }
 
@@ -219,17 +221,23 @@ export class ProgressDisplay {
     if (phase === this.#shown.phase) this.clear();
     if (row === undefined) return;
     this.print(() => this.#terminal.stderr.write(`${label}: ${this.#summarize(row)}\n`));
+    if (!this.#hasBar) this.#printCorrection();
   }
 
   #updateEstimate(remainingMs: number): void {
     this.#remainingMs = remainingMs;
-    const endMs = this.#terminal.clock.now() / 1e6 + remainingMs;
+    this.#endMs = this.#terminal.clock.now() / 1e6 + remainingMs;
     // The summary of the plan has given the first estimate.
-    this.#announcedEndMs ??= endMs;
+    this.#announcedEndMs ??= this.#endMs;
+  }
+
+  /** Runs that are too short for a line of progress would otherwise never show an estimate. */
+  #printCorrection(): void {
+    const remainingMs = this.#remainingMs ?? 0;
+    const changeMs = Math.abs((this.#endMs ?? 0) - (this.#announcedEndMs ?? 0));
     const toleranceMs = Math.max(CORRECTION_MS_MIN, CORRECTION_SHARE * remainingMs);
-    const isNews = Math.abs(endMs - this.#announcedEndMs) >= toleranceMs;
-    if (this.#hasBar || !isNews || remainingMs < CORRECTION_MS_MIN) return;
-    this.#announcedEndMs = endMs;
+    if (changeMs < toleranceMs || remainingMs < CORRECTION_MS_MIN) return;
+    this.#announcedEndMs = this.#endMs;
     this.printLine(`about ${formatRoughly(remainingMs)} left`);
   }
 

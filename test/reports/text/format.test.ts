@@ -9,6 +9,7 @@ import {
   formatInstant,
   formatNanoseconds,
   formatRate,
+  formatRoughly,
 } from "../../../reports/text/format.ts";
 
 const plain = (text: string): string => text.replaceAll("\u202f", " ");
@@ -78,4 +79,11 @@ describe("figures for people", () => {
       "ringbench engines --note 'it'\\''s $HOME' --records=1e6 ''",
     );
   });
+});
+
+test("an estimate has coarse steps, and is never zero", () => {
+  const seconds = [0, 0.001, 1.77, 5.1, 90, 91, 253, 5400, 9000];
+  const texts = seconds.map((each) => formatRoughly(1000 * each).replace("\u202f", " "));
+  expect(texts.join(", ")).toBe("5 s, 5 s, 5 s, 10 s, 90 s, 2 min, 4 min, 90 min, 2.5 h");
+  expect(formatRoughly(Number.POSITIVE_INFINITY)).toBe("–");
 });
