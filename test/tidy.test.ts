@@ -20,7 +20,7 @@ import { checkBans, checkSyntax } from "./tidy/name-rules.ts";
 import { listProblems, type Problem } from "./tidy/problem.ts";
 import { readFacts } from "./tidy/read-facts.ts";
 import { checkSizes } from "./tidy/size-rules.ts";
-import { checkLineLength, checkText } from "./tidy/text-rules.ts";
+import { checkCursorMovements, checkLineLength, checkText } from "./tidy/text-rules.ts";
 
 const texts = readCheckout();
 const sources = new Map([...texts].filter(([path]) => path.endsWith(".ts")));
@@ -45,6 +45,10 @@ describe("the checkout is tidy", () => {
 
   test("lines fit in 100 columns", () => {
     expectNone([...sources].flatMap(([path, text]) => checkLineLength(path, text)));
+  });
+
+  test("only the progress display moves the cursor", () => {
+    expectNone([...sources].flatMap(([path, text]) => checkCursorMovements(path, text)));
   });
 
   test("no file is over 600 lines, and no function over 70", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { places, word } from "./planted.ts";
-import { checkLineLength, checkText } from "./text-rules.ts";
+import { checkCursorMovements, checkLineLength, checkText } from "./text-rules.ts";
 
 const check = (text: string) => places(checkText("a.md", text));
 
@@ -59,4 +59,14 @@ describe("checkLineLength", () => {
   test("a line with a URL may be longer", () => {
     expect(check(`// https://example.org/${"x".repeat(100)}\n`)).toEqual([]);
   });
+});
+
+test("checkCursorMovements allows colours and line ends, and anything in the display", () => {
+  const text = String.raw`const CLEAR = "\r\x1b[K";
+const RED = "\x1b[31m";
+stderr.write("\u001B[2A");
+socket.write("\r\n");
+stderr.write("\r50 %");`;
+  expect(checkCursorMovements("bench/a.ts", text).map(({ line }) => line)).toEqual([1, 3, 5]);
+  expect(checkCursorMovements("bench/cli/terminal/progress-display.ts", text)).toEqual([]);
 });

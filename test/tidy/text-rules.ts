@@ -67,3 +67,18 @@ export function checkLineLength(path: string, text: string): Problem[] {
   });
   return problems;
 }
+
+const PROGRESS_DISPLAY = "bench/cli/terminal/progress-display.ts";
+/** An escape sequence other than a colour, or a string that begins by returning the cursor. */
+const CURSOR_MOVEMENT = /\\(?:x1b|u001b|u\{1b\})\[(?![\d;]*m)|write\(["`]\\r(?!\\n)/i;
+
+/** There is one progress display, so that two can never draw over each other. */
+export function checkCursorMovements(path: string, text: string): Problem[] {
+  if (path === PROGRESS_DISPLAY || path.startsWith("test/")) return [];
+  const message = `a cursor movement: show progress with ${PROGRESS_DISPLAY}`;
+  return text
+    .split("\n")
+    .flatMap((line, index) =>
+      CURSOR_MOVEMENT.test(line) ? [{ path, line: index + 1, message }] : [],
+    );
+}
