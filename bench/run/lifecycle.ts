@@ -145,7 +145,7 @@ async function measure<Details>(
   const { details, failure } = measurement;
   const failures = failure === undefined ? [] : [failure];
   const isInterrupted = signal.aborted;
-  const canResume = resume !== undefined && result.partial && result.rows.length > 0;
+  const canResume = result.partial && result.rows.length > 0 && resume?.isWorthContinuing === true;
   const outcome = { result, details, isInterrupted, failures, canResume };
   // A result without rows would only keep the next attempt out of the folder.
   const isEmpty =

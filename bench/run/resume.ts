@@ -62,6 +62,11 @@ export class Resume {
     return this.#open.journal;
   }
 
+  /** A temporary journal keeps only complete trials, so it may be empty beside a partial result. */
+  get isWorthContinuing(): boolean {
+    return !this.#isTemporary || this.journal.listRows().length > 0;
+  }
+
   /** When and where the rows were measured; undefined if all are from this one invocation. */
   traceRows(rows: readonly Row[]): ReturnType<typeof traceRows> | undefined {
     if (this.#isTemporary && !this.#isContinued) return undefined;
