@@ -303,7 +303,7 @@ const COMMON: Readonly<Record<string, readonly string[]>> = {
   engines: [
     ...["--engines", "--suite", "--benchmarks", "--records", "--value", "--durability"],
     ...["--clients", "--rate", "--repeat", "--trace", "--cache", "--nodes", "--store"],
-    ...["--save", "--out", "--json"],
+    ...["--dry-run", "--save", "--out", "--json"],
   ],
   "gate ab": ["--base", "--head", "--runs", "--build", "--metrics", "--summary", "--json"],
   quorum: [

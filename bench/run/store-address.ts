@@ -74,7 +74,7 @@ export function writesAt(place: string, space: string): string {
   return `${place}: writes only under a name of its own, ringbench:${space}`;
 }
 
-/** Connects one client, to look at a store or to remove records. Rejects as `suiteStores`. */
+/** Connects one client, to look at a store or to remove records. Rejects as `openStore`. */
 export async function connectOnce(address: string, flags: StoreAddressFlags, space: string) {
   const { kind, url } = await parseStoreAddress(address);
   const use = { ...levelsOf(flags, kind), space, clients: 1, scans: false };

@@ -5,7 +5,6 @@ import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import type { RunProgress } from "../measure/progress.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { combinationsFor, defaultWarmup, makeRun, type RunSettings } from "../plan/combinations.ts";
 import { durabilityLimit } from "../plan/engine-limits.ts";
@@ -37,7 +36,7 @@ export interface SuiteSettings extends RunSettings {
 export function suiteRuns(
   part: PartSettings,
   clusters: readonly MeasuredCluster[] = [],
-  others: readonly Pick<StoreBeside, "name" | "cluster">[] = [],
+  others: readonly Pick<StoreBeside, "name" | "isServed">[] = [],
 ): Pick<SuiteSettings, keyof RunSettings | "factors">[] {
   const isShared = part.load.some(({ cores }) => cores?.some((each) => each > 1));
   const workload = part.workload.map((each) => ({ ...each, name: each.name.slice(0, 1) }));
@@ -58,8 +57,8 @@ export function suiteRuns(
     ...(clusters.length === 0 ? [] : runsOn("process")).flatMap((each) => {
       return clusters.map((cluster) => ({ ...each, run: { ...each.run, cluster } }));
     }),
-    ...others.flatMap(({ name: engine, cluster }) =>
-      (cluster === undefined ? alone : runsOn("store")).map(({ run, combination }) => {
+    ...others.flatMap(({ name: engine, isServed }) =>
+      (isServed ? runsOn("store") : alone).map(({ run, combination }) => {
         const { cores: _, ...its } = run;
         return { combination, run: { ...its, engine, engineSettings: {} } };
       }),
@@ -117,13 +116,10 @@ export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number)
 const REHEARSAL_SECONDS_MAX = 0.2;
 
 /** A run of all benchmarks on one store. */
-export interface StoreRun {
+export interface StoreRun extends RunObserver {
   /** 1-based number of the repeat. */
   readonly run: number;
   readonly dataDir: Pick<DataDir, "emptyDir">;
-  readonly signal: AbortSignal;
-  readonly progress: RunProgress;
-  readonly onState?: RunObserver["onState"];
 }
 
 /** One store of a comparison: an engine, a cluster in this process, or db_bench itself. */
@@ -140,6 +136,8 @@ export interface ComparedStore {
 
 /** A store of others, which is measured beside engines: a program, or one at an address. */
 export interface StoreBeside extends ComparedStore {
+  /** Whether it is a database at an address. Default: false. */
+  readonly isServed?: boolean;
   /** Why it cannot be measured with these settings. */
   lackOf(settings: RunSettings): string | undefined;
 }

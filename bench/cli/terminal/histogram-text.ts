@@ -8,15 +8,6 @@ const LINE = "-".repeat(66);
 /** One # per 5 %, as in db_bench. */
 const MARKS = 20;
 
-/** Adds the buckets to the rows for JSON output. */
-export function withBuckets(result: Result): Result {
-  const rows = result.rows.map((row) => {
-    const buckets = latencyBuckets(row);
-    return buckets.length === 0 ? row : { ...row, latencyBuckets: buckets };
-  });
-  return { ...result, rows };
-}
-
 /** The histograms of all rows; empty without latencies. */
 export function histogramText(result: Result): string {
   return result.rows.flatMap((row) => latencyBuckets(row).map((one) => blockOf(row, one))).join("");

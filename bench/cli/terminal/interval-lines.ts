@@ -1,65 +1,56 @@
 // `--stats-interval-seconds`: periodically prints the operations since the last line and since the
 // start, like db_bench's option of that name.
 
-import type { Row } from "../../../reports/model/result.ts";
 import { formatCount, formatRate } from "../../../reports/text/format.ts";
-import type { Progress, RunProgress } from "../../measure/progress.ts";
-import type { ProgressLines } from "./progress.ts";
+import type { Progress } from "../../measure/progress.ts";
+import type { BenchEvent } from "../../run/events.ts";
+import type { ProgressDisplay } from "./progress-display.ts";
 
 /** Progress arrives every 100 ms, so a line may be up to half of that early. */
 const SLACK_NS = 5e7;
 
-export class IntervalLines implements RunProgress {
-  readonly #view: ProgressLines;
-  readonly #intervalNs: number;
-  #label = "";
-  #timed = false;
-  #finished = 0;
-  #succeeded = 0;
-  #elapsedNs = 0;
+/** The state of a phase at its last line. */
+interface Printed {
+  readonly label: string;
+  readonly finished: number;
+  readonly succeeded: number;
+  readonly elapsedNs: number;
+}
 
-  /** @param view receives the progress and prints the lines. */
-  constructor(view: ProgressLines, intervalSeconds: number) {
-    this.#view = view;
+export class IntervalLines {
+  readonly #intervalNs: number;
+  /** The measured phases in progress. */
+  readonly #phases = new Map<number, Printed>();
+
+  constructor(intervalSeconds: number) {
     this.#intervalNs = intervalSeconds * 1e9;
   }
 
-  apart(): IntervalLines {
-    return new IntervalLines(this.#view.apart(), this.#intervalNs / 1e9);
+  onEvent(event: BenchEvent, display: ProgressDisplay): void {
+    if (event.type === "phase-start" && event.isMeasured) {
+      this.#phases.set(event.phase, {
+        label: event.label,
+        finished: 0,
+        succeeded: 0,
+        elapsedNs: 0,
+      });
+    } else if (event.type === "phase-progress") this.#update(event.phase, event.progress, display);
+    else if (event.type === "phase-end") this.#phases.delete(event.phase);
   }
 
-  begin(label: string, timed: boolean): void {
-    this.#label = label;
-    this.#timed = timed;
-    this.#finished = 0;
-    this.#succeeded = 0;
-    this.#elapsedNs = 0;
-    this.#view.begin(label, timed);
-  }
-
-  update(progress: Progress): void {
-    this.#view.update(progress);
+  #update(phase: number, progress: Progress, display: ProgressDisplay): void {
+    const last = this.#phases.get(phase);
+    if (last === undefined) return;
     const { finished, succeeded = finished, elapsedNs } = progress;
-    const sinceNs = elapsedNs - this.#elapsedNs;
-    if (!this.#timed || sinceNs + SLACK_NS < this.#intervalNs) return;
-    const now = finished - this.#finished;
-    const since = succeeded - this.#succeeded;
-    const rates = [(since * 1e9) / sinceNs, (succeeded * 1e9) / elapsedNs].map(formatRate);
-    this.#view.line(
-      `${this.#label}: ${(elapsedNs / 1e9).toFixed(1)} s: ` +
-        `${formatCount(now)} operations, ${rates[0]} ops/s; ` +
-        `${formatCount(finished)} since the start, ${rates[1]} ops/s`,
+    const sinceNs = elapsedNs - last.elapsedNs;
+    if (sinceNs + SLACK_NS < this.#intervalNs) return;
+    const rate = formatRate(((succeeded - last.succeeded) * 1e9) / sinceNs);
+    const meanRate = formatRate((succeeded * 1e9) / elapsedNs);
+    display.printLine(
+      `${last.label}: ${(elapsedNs / 1e9).toFixed(1)} s: ` +
+        `${formatCount(finished - last.finished)} operations, ${rate} ops/s; ` +
+        `${formatCount(finished)} since the start, ${meanRate} ops/s`,
     );
-    this.#finished = finished;
-    this.#succeeded = succeeded;
-    this.#elapsedNs = elapsedNs;
-  }
-
-  end(row: Row | undefined): void {
-    this.#view.end(row);
-  }
-
-  leftOut(line: string): void {
-    this.#view.leftOut(line);
+    this.#phases.set(phase, { label: last.label, finished, succeeded, elapsedNs });
   }
 }

@@ -2,18 +2,26 @@
 
 import { measureCompression } from "../../../workloads/compression.ts";
 import { clusterConfig, compressionConfig, inCommon, oneOrAll } from "../../run/config.ts";
-import { type ComparedStore, exampleOf, planSuite, type SuiteSettings } from "../../run/suite.ts";
+import {
+  type ComparedStore,
+  exampleOf,
+  planSuite,
+  type Suite,
+  type SuiteSettings,
+} from "../../run/suite.ts";
 import type { PartSettings } from "../../spec/table.ts";
-import type { CompareOptions } from "./compare-engines.ts";
 
 const DEFAULT_WARMUP = "5 % of the operations, at most 20000";
 
-interface Compared extends Pick<CompareOptions, "suite" | "asked"> {
+interface Compared {
+  readonly suite: Suite;
+  /** Each store with each of its settings. */
+  readonly asked: readonly SuiteSettings[];
   readonly part: PartSettings;
 }
 
 /** @param stores those that took part. */
-export function comparisonConfig(
+export function describeConfig(
   { suite, asked, part }: Compared,
   stores: readonly ComparedStore[],
 ): Record<string, unknown> {
@@ -31,7 +39,7 @@ export function comparisonConfig(
     suite: suite.name,
     engines: part.engine.map(({ name }) => name),
     repeat: part.repeat,
-    ...inCommon(asked.map(configOf)),
+    ...inCommon(asked.map(describeSettings)),
     ...(workload.trace !== undefined && benchmarks.length === 1 && own),
     warmupOperations: settings.cold
       ? "none: the store is cold"
@@ -48,7 +56,11 @@ const ELSEWHERE: ReadonlySet<string> = new Set([
   ...["name", "warmupOperations", "conditions"],
 ]);
 
-function configOf({ workload, offer, ...settings }: SuiteSettings): Record<string, unknown> {
+function describeSettings({
+  workload,
+  offer,
+  ...settings
+}: SuiteSettings): Record<string, unknown> {
   const { seconds: maxSeconds = "none", properties, ...sizes } = workload;
   const named = Object.keys(properties).length === 0 ? {} : { properties };
   const all = { ...sizes, ...settings, ...named, maxSeconds, loop: offer };

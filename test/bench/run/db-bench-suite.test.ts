@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { StoreSession } from "../../../bench/measure/session.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
-import { executing } from "../../../bench/methods/engines/compare-engines.ts";
+import { createSuiteExecutor } from "../../../bench/methods/engines/contenders.ts";
 import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
 import {
   type ExecuteStart,
@@ -77,7 +77,7 @@ async function run(
     const how = { suite: dbBenchSuite, execute };
     const { signal } = new AbortController();
     const asked = { run: 1, dataDir, signal, progress };
-    const all = executing({ name: "model", supports }, how);
+    const all = createSuiteExecutor({ name: "model", supports }, how);
     for await (const row of all({ ...SETTINGS, engine, ...change }, asked)) rows.push(row);
   } finally {
     dataDir.close();

@@ -5,16 +5,13 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { SILENT } from "../../../bench/measure/progress.ts";
-import { systemTimer } from "../../../bench/measure/timer.ts";
-import { compareEngines } from "../../../bench/methods/engines/compare-engines.ts";
 import { combinationsFor, makeRun } from "../../../bench/plan/combinations.ts";
-import type { ExecuteStart } from "../../../bench/run/execute-run.ts";
 import { planSuite, suiteRuns } from "../../../bench/run/suite.ts";
 import { SUITES } from "../../../bench/run/suites.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
-import { type Row, resultSchema } from "../../../reports/model/result.ts";
-import { cli } from "../cli/run-cli.ts";
+import { resultSchema } from "../../../reports/model/result.ts";
+import { createFakeExecutor } from "../../support/fake-executor.ts";
+import { cli, cliWith } from "../cli/run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-lists-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -65,23 +62,15 @@ describe("a plan", () => {
 });
 
 test("each repeat begins with another of the settings, and engines share a turn", async () => {
-  const part = partSchema.parse({
-    engine: ["null", "memory"],
-    workload: { name: "workloadc", value: [100, 200], records: 50 },
-  });
-  const started: number[] = [];
-  const execute: ExecuteStart = async function* ({ runs: [run] }) {
-    started.push(run!.workload.valueBytes);
-    yield { benchmark: "workloadc", run: run!.repeat, operations: 1 } as Row;
-  };
-  const suite = SUITES.find(({ name }) => name === "ycsb")!;
-  const common = { benchmarks: ["workloadc"], seed: 0 };
-  const asked = suiteRuns(part).map((run) => ({ ...run, ...common }));
-  const { signal } = new AbortController();
-  const { rows } = await compareEngines({
-    ...{ suite, asked, repeat: 2, dataParent: dir, execute, signal },
-    ...{ timer: systemTimer, progress: SILENT, onSkipped: () => {} },
-  });
+  const fake = createFakeExecutor();
+  const { out } = await cliWith(
+    fake,
+    ...["engines", "--engines", "null,memory", "--suite", "ycsb", "--benchmarks", "workloadc"],
+    ...["--value", "100,200", "--records", "50", "--repeat", "2", "--seed", "0"],
+    ...["--dir", dir, "--json"],
+  );
+  const { rows } = resultSchema.parse(JSON.parse(out));
+  const started = fake.trials.map(({ runs }) => runs[0]!.workload.valueBytes);
   expect(started).toEqual([100, 100, 200, 200, 200, 200, 100, 100]);
   expect(rows.map(({ run, factors }) => ({ run, ...factors }))).toEqual(
     ["null", "memory"].flatMap((engine) =>

@@ -19,19 +19,16 @@ import {
 } from "../../../../reports/text/format.ts";
 import { oneLine } from "../../../../reports/text/plain-text.ts";
 import { unknownName } from "../../../../workloads/nearest.ts";
-import { compareEngines } from "../../../methods/engines/compare-engines.ts";
+import { prepareEngines } from "../../../methods/engines/method.ts";
 import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
-import { createExecutor } from "../../../run/executor.ts";
-import { suiteRuns } from "../../../run/suite.ts";
+import { runBenchmark } from "../../../run/lifecycle.ts";
 import { checkEngineFile } from "../../../spec/engine-list.ts";
 import { parseCount, parseTimeIn } from "../../../spec/numbers.ts";
-import { partSchema } from "../../../spec/table.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { ProgressView } from "../../terminal/progress.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 
 const EXAMPLE = `
@@ -108,7 +105,13 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
     const withBench = flags.bench && flags.filter === undefined && isEngine;
     const benchmark =
       withBench && found.conforms && !found.partial
-        ? await runBenchmark(context, { specifier, seed, dataParent: dataDir.path, interrupt })
+        ? await measureBriefly(context, {
+            specifier,
+            seed,
+            dataParent: dataDir.path,
+            interrupt,
+            display,
+          })
         : undefined;
     const document = benchmark === undefined ? found : { ...found, benchmark };
     if (flags.json === true) context.out(`${JSON.stringify(document)}\n`);
@@ -238,7 +241,7 @@ function conformText(document: ConformDocument, withBench: boolean): string {
 const RECORDS = 30_000;
 /** Limit for each benchmark, so that a slow engine gives a partial row instead of a long wait. */
 const TIME_MAX = "5s";
-const CACHE_BYTES = 32 * 1024 * 1024;
+const CACHE = "32MiB";
 
 type ConformBenchmark = NonNullable<ConformDocument["benchmark"]>;
 
@@ -247,47 +250,42 @@ interface BenchmarkOptions {
   readonly seed: number;
   readonly dataParent: string;
   readonly interrupt: Interrupt;
+  readonly display: ProgressDisplay;
 }
 
 /**
  * Runs a short benchmark, which shows whether the engine works in the harness, and its rough speed.
  * It uses the harness of `engines` with the durability `os`, or the first that the engine has.
  */
-async function runBenchmark(
+async function measureBriefly(
   context: CliContext,
-  { specifier, seed, dataParent, interrupt }: BenchmarkOptions,
+  { specifier, seed, dataParent, interrupt, display }: BenchmarkOptions,
 ): Promise<ConformBenchmark> {
   const { supports } = await loadEngine(specifier);
   const reads = supports.scan ? ["readrandom", "readseq"] : ["readrandom"];
-  const benchmarks = ["fillrandom", ...reads];
-  const part = partSchema.parse({
-    engine: specifier,
+  const spec = {
+    engines: [specifier],
+    benchmarks: ["fillrandom", ...reads].join(","),
     durability: supports.durability.includes("os") ? "os" : supports.durability[0]!,
-    cache: CACHE_BYTES,
-    workload: {
-      ...{ name: benchmarks, records: RECORDS, time: TIME_MAX },
-      value: dbBenchSuite.defaultValueBytes,
+    cache: CACHE,
+    records: String(RECORDS),
+    time: TIME_MAX,
+    seed: String(seed),
+  };
+  const { result, failures } = await runBenchmark(
+    (session) => prepareEngines(spec, { dir: dataParent }, session),
+    {
+      ...context,
+      out: undefined,
+      signal: interrupt.signal,
+      emit: display.onEvent,
+      // The spec has no memory limit.
+      allowMemoryLimits: async () => {},
     },
-    load: { clients: 1 },
-  });
-  const { rows, failure } = await compareEngines({
-    suite: dbBenchSuite,
-    asked: suiteRuns(part).map((run) => ({ ...run, benchmarks, seed })),
-    repeat: 1,
-    dataParent,
-    execute: createExecutor(context, { dataParent, seed }),
-    timer: context.timer,
-    signal: interrupt.signal,
-    progress: new ProgressView({
-      stream: context.stderr,
-      phases: benchmarks.length,
-      quiet: false,
-      colour: context.colour,
-    }),
-    onSkipped: ({ engine, reason }) => context.warn(`engine ${engine} is left out: ${reason}`),
-  });
-  if (failure !== undefined) throw failure;
-  return { indicative: true, records: RECORDS, rows };
+  );
+  display.clear();
+  if (failures.length > 0) throw failures[0];
+  return { indicative: true, records: RECORDS, rows: result.rows };
 }
 
 function benchmarkText({ records, rows }: ConformBenchmark): string {

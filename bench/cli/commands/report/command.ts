@@ -10,13 +10,13 @@ import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
 import { type FaultResult, parseDocument } from "../../../../reports/model/fault-result.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import type { ReportDocument } from "../../../../reports/model/written-files.ts";
+import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, resultFile } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { claimsExit, claimsTable } from "../../terminal/claims-text.ts";
-import { FAULTS_FILE, saveFaults } from "../engines/fault-report.ts";
 import type { HistogramsTask } from "./histograms-thread.ts";
 
 const EXAMPLE = `

@@ -6,12 +6,14 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { IntervalLines } from "../../../../../bench/cli/terminal/interval-lines.ts";
-import { ProgressView } from "../../../../../bench/cli/terminal/progress.ts";
+import { ProgressDisplay } from "../../../../../bench/cli/terminal/progress-display.ts";
 import { statsLine } from "../../../../../bench/cli/terminal/stats-line.ts";
 import { latencyBuckets } from "../../../../../bench/measure/latency-buckets.ts";
+import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { encodeBase64 } from "../../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../../reports/hdr/histogram.ts";
 import { type Row, resultSchema } from "../../../../../reports/model/result.ts";
+import { VirtualTime } from "../../../virtual-time.ts";
 import { cli } from "../../run-cli.ts";
 
 let dir = "";
@@ -82,10 +84,17 @@ describe("--histogram", () => {
 describe("--stats-interval-seconds", () => {
   function setUp(seconds: number) {
     let text = "";
-    const stream = { write: (part: string) => void (text += part) };
-    const view = new ProgressView({ stream, phases: 1, quiet: true, colour: false });
-    // Figures stand off their units by a narrow space.
-    return { lines: new IntervalLines(view, seconds), text: () => text.replaceAll("\u202f", " ") };
+    const stderr = { write: (part: string) => void (text += part) };
+    const display = new ProgressDisplay({
+      stderr,
+      clock: new VirtualTime(0),
+      colour: false,
+      warn: () => {},
+    });
+    const intervalLines = new IntervalLines(seconds);
+    const addTrial = () => emitPhases((event) => intervalLines.onEvent(event, display));
+    // A narrow space separates values from their units.
+    return { lines: addTrial(), addTrial, text: () => text.replaceAll("\u202f", " ") };
   }
   const at = (seconds: number, finished: number) =>
     ({ finished, total: 0, elapsedNs: seconds * 1e9, opsPerSec: 0 }) as const;
@@ -116,6 +125,19 @@ describe("--stats-interval-seconds", () => {
     expect(text()).toBe(
       "hashlog readseq: 1.1 s: 110 operations, 100 ops/s; 110 since the start, 100 ops/s\n",
     );
+  });
+
+  test("engines side by side are counted separately", () => {
+    const { lines, addTrial, text } = setUp(1);
+    const other = addTrial();
+    lines.begin("hashlog readseq", true);
+    other.begin("lsm readseq", true);
+    lines.update(at(1, 100));
+    other.update(at(1, 300));
+    expect(text().trimEnd().split("\n")).toEqual([
+      "hashlog readseq: 1.0 s: 100 operations, 100 ops/s; 100 since the start, 100 ops/s",
+      "lsm readseq: 1.0 s: 300 operations, 300 ops/s; 300 since the start, 300 ops/s",
+    ]);
   });
 
   test("it must be a number", async () => {

@@ -2,9 +2,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ProgressView } from "../../../../../bench/cli/terminal/progress.ts";
+import { ProgressDisplay } from "../../../../../bench/cli/terminal/progress-display.ts";
 import { watchLine, watchLines } from "../../../../../bench/cli/terminal/watch-lines.ts";
 import type { LiveState } from "../../../../../bench/measure/watch.ts";
+import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { type Result, resultSchema } from "../../../../../reports/model/result.ts";
 import { hasProc } from "../../../../skips/skips.ts";
 import { VirtualTime } from "../../../virtual-time.ts";
@@ -93,7 +94,13 @@ describe("the figures", () => {
 describe("the view", () => {
   function viewOn(stream: Terminal | { write(text: string): void }, watch = true) {
     const clock = new VirtualTime(0);
-    return new ProgressView({ stream, phases: 2, quiet: false, colour: false, watch, clock });
+    const warn = (line: string) => stream.write(`ringbench: ${line}\n`);
+    const display = new ProgressDisplay(
+      { stderr: stream, clock, colour: false, warn },
+      { isWatching: watch },
+    );
+    display.onEvent({ type: "plan", runs: 2 });
+    return { ...emitPhases(display.onEvent), onState: display.onState, warn: display.warn };
   }
 
   test("on a terminal a block is drawn over itself, and goes at the end of the row", () => {

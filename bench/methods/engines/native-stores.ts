@@ -1,15 +1,15 @@
 // `--db-bench` and `--rival`: compares with programs that take db_bench's flags.
 
-import { findDbBenchmark } from "../../../../workloads/db-bench/benchmarks.ts";
-import { OperationKind } from "../../../../workloads/workload.ts";
-import { dbBenchCacheBytes, findDbBench, findRival } from "../../../db-bench/program.ts";
-import { DbBenchStore } from "../../../db-bench/store.ts";
-import type { StoreBeside } from "../../../run/suite.ts";
-import type { SkippedEngine } from "../../../spec/engine-list.ts";
-import { parseBytes } from "../../../spec/numbers.ts";
-import { parseList, UsageError } from "../../../system/usage.ts";
+import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
+import { dbBenchCacheBytes, findDbBench, findRival, type Program } from "../../db-bench/program.ts";
+import { DbBenchStore } from "../../db-bench/store.ts";
+import type { StoreBeside } from "../../run/suite.ts";
+import type { SkippedEngine } from "../../spec/engine-list.ts";
+import { parseBytes } from "../../spec/numbers.ts";
+import { parseList, UsageError } from "../../system/usage.ts";
 
-export interface NativeFlags {
+export interface NativeSpec {
   readonly suite: string;
   readonly dbBench?: true;
   readonly dbBenchCache?: string;
@@ -21,14 +21,15 @@ interface NativeStores {
   readonly stores: readonly StoreBeside[];
   /** Skipped stores with the reason. */
   readonly skipped: readonly SkippedEngine[];
+  readonly programs: readonly Program[];
 }
 
 const NAME = "db_bench";
 const NOT_THERE = "it is not on the PATH (Debian: rocksdb-tools)";
 const NO_SIZE = "it does not say how large its own cache is";
 
-export function wantsDbBench(flags: NativeFlags): boolean {
-  return flags.dbBench === true || flags.dbBenchCache !== undefined;
+export function wantsDbBench(spec: NativeSpec): boolean {
+  return spec.dbBench === true || spec.dbBenchCache !== undefined;
 }
 
 /**
@@ -36,29 +37,37 @@ export function wantsDbBench(flags: NativeFlags): boolean {
  *
  * @param engines those beside them.
  */
-export function nativeStores(
-  flags: NativeFlags,
+export function findNativeStores(
+  spec: NativeSpec,
   engines: readonly { readonly name: string }[],
 ): NativeStores {
-  const asked = [
-    ...(wantsDbBench(flags) ? ["--db-bench"] : []),
-    ...flags.rival.map(() => "--rival"),
-  ];
-  if (asked.length > 0 && flags.suite !== NAME) {
+  const asked = [...(wantsDbBench(spec) ? ["--db-bench"] : []), ...spec.rival.map(() => "--rival")];
+  if (asked.length > 0 && spec.suite !== NAME) {
     throw new UsageError(`${asked[0]} is for suite ${NAME}`);
   }
-  const own = wantsDbBench(flags) ? dbBenchStores(flags) : { stores: [], skipped: [] };
+  const own = wantsDbBench(spec)
+    ? findDbBenchStores(spec)
+    : { stores: [], skipped: [], programs: [] };
   const taken = [NAME, ...[...engines, ...own.stores].map(({ name }) => name)];
-  return { ...own, stores: [...own.stores, ...rivalStores(flags.rival, taken)] };
+  const rivals = spec.rival.map((command) => {
+    const program = findRival(command);
+    if (typeof program === "string") throw new UsageError(`--rival "${command}" ${program}`);
+    return program;
+  });
+  return {
+    stores: [...own.stores, ...nameRivals(rivals, taken)],
+    skipped: own.skipped,
+    programs: [...own.programs, ...rivals],
+  };
 }
 
-function dbBenchStores(flags: NativeFlags): NativeStores {
-  const caches = parseList("--db-bench-cache", flags.dbBenchCache ?? "same");
-  const named = [...new Set(caches)].map((cache) => cacheOf(cache));
+function findDbBenchStores(spec: NativeSpec): NativeStores {
+  const caches = parseList("--db-bench-cache", spec.dbBenchCache ?? "same");
+  const named = [...new Set(caches)].map((cache) => parseCache(cache));
   const program = findDbBench();
   if (program === undefined) {
     const skipped = named.map(({ name }) => ({ engine: name, reason: NOT_THERE, isAbsent: true }));
-    return { stores: [], skipped };
+    return { stores: [], skipped, programs: [] };
   }
   const stores: StoreBeside[] = [];
   const skipped: SkippedEngine[] = [];
@@ -68,7 +77,7 @@ function dbBenchStores(flags: NativeFlags): NativeStores {
     if (isKnown) stores.push(new DbBenchStore({ name, program, cacheBytes }));
     else skipped.push({ engine: name, reason: NO_SIZE, isAbsent: false });
   }
-  return { stores, skipped };
+  return { stores, skipped, programs: [program] };
 }
 
 interface NamedCache {
@@ -78,7 +87,7 @@ interface NamedCache {
   readonly bytes?: () => number | undefined;
 }
 
-function cacheOf(cache: string): NamedCache {
+function parseCache(cache: string): NamedCache {
   if (cache === "same") return { name: NAME };
   if (cache === "default") return { name: `${NAME}-default`, bytes: dbBenchCacheBytes };
   const given = parseBytes("--db-bench-cache", cache, { min: 0 });
@@ -88,11 +97,9 @@ function cacheOf(cache: string): NamedCache {
 // Rivals
 
 /** @param taken names of other stores; a rival of the same name gets a number. */
-function rivalStores(commands: readonly string[], taken: readonly string[]): StoreBeside[] {
+function nameRivals(programs: readonly Program[], taken: readonly string[]): StoreBeside[] {
   const names = new Set(taken);
-  return commands.map((command) => {
-    const program = findRival(command);
-    if (typeof program === "string") throw new UsageError(`--rival "${command}" ${program}`);
+  return programs.map((program) => {
     let name = program.name;
     for (let number = 2; names.has(name); number++) name = `${program.name}#${number}`;
     names.add(name);
@@ -105,7 +112,7 @@ function rivalStores(commands: readonly string[], taken: readonly string[]): Sto
  * after writes is measured before and after that.
  */
 export function withReadsAfterWrites(
-  { rival, suite }: NativeFlags,
+  { rival, suite }: NativeSpec,
   benchmarks: readonly string[],
 ): readonly string[] {
   if (rival.length === 0 || suite !== NAME) return benchmarks;

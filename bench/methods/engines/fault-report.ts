@@ -2,10 +2,10 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { ioError } from "../../../../engines/errors.ts";
-import { saveFile } from "../../../../engines/storage/save-file.ts";
-import type { FaultResult } from "../../../../reports/model/fault-result.ts";
-import { faultPage } from "../../../../reports/page/fault-page.ts";
+import { ioError } from "../../../engines/errors.ts";
+import { saveFile } from "../../../engines/storage/save-file.ts";
+import type { FaultResult } from "../../../reports/model/fault-result.ts";
+import { faultPage } from "../../../reports/page/fault-page.ts";
 
 /** In the folder of the report. */
 export const FAULTS_FILE = "faults.json";

@@ -1,0 +1,229 @@
+// Loads the stores of a comparison: engines, clusters of them, a database, and db_bench itself.
+// Those that are not installed, or do not support the suite or a setting, are skipped with a reason.
+// Two modules of the same name get new names (`mine (./a.ts)`), since their rows would otherwise
+// look like repeats.
+
+import { isDeepStrictEqual } from "node:util";
+import type { Capabilities } from "../../../engines/engine.ts";
+import { EngineError } from "../../../engines/errors.ts";
+import { engineNames } from "../../../engines/registry.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { OperationKind, type Workload } from "../../../workloads/workload.ts";
+import { cannotShare, canShare } from "../../agents/generators.ts";
+import { openOnce } from "../../measure/store.ts";
+import type { Timer } from "../../measure/timer.ts";
+import {
+  coldLimit,
+  demandsOf,
+  durabilityLimit,
+  generatorLimit,
+  sizeLimit,
+} from "../../plan/engine-limits.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { type ExecuteStart, withoutPlan } from "../../run/execute-run.ts";
+import {
+  type ComparedStore,
+  exampleOf,
+  lackOf,
+  planSuite,
+  type StoreBeside,
+  type Suite,
+  type SuiteSettings,
+} from "../../run/suite.ts";
+import type { SkippedEngine } from "../../spec/engine-list.ts";
+import { clusterLabel } from "../../stores/measured-cluster.ts";
+import { loadMeasured } from "../../stores/measured-engine.ts";
+import { withSettings } from "../../targets/run-target.ts";
+
+interface LoadOptions {
+  readonly suite: Suite;
+  /** Each store with each of its settings, in the order of the rows. */
+  readonly asked: readonly SuiteSettings[];
+  /** The stores that are no engines of ringbench. */
+  readonly others: readonly StoreBeside[];
+  /** The parent of the temporary folders for data. */
+  readonly dataParent: string;
+  readonly execute: ExecuteStart;
+  readonly timer: Timer;
+}
+
+/** A store with one combination of settings. */
+export interface Contender {
+  readonly store: ComparedStore;
+  readonly settings: SuiteSettings;
+  /** Whether it is db_bench or a rival, which runs the suite itself. */
+  readonly isProgram: boolean;
+}
+
+/**
+ * Rejects with EngineError for an engine that is unknown, or that fails for any reason but its
+ * absence, and with ENGINE_UNSUPPORTED when no engine supports the sizes of keys and values.
+ */
+export async function loadContenders(
+  options: LoadOptions,
+): Promise<{ contenders: Contender[]; skipped: SkippedEngine[] }> {
+  const { asked, others, suite } = options;
+  for (const settings of asked) planSuite(suite, settings, 1);
+  const contenders: Contender[] = [];
+  const skipped: SkippedEngine[] = [];
+  const skip = (engine: string, reason: string, isAbsent = false): void => {
+    // Each of its settings may have the same reason.
+    if (skipped.some((each) => each.engine === engine && each.reason === reason)) return;
+    skipped.push({ engine, reason, isAbsent });
+  };
+  const unfit: { readonly engine: string; readonly reason: string }[] = [];
+  const refused = new Map<string, EngineError>();
+  for (const settings of asked) {
+    const other = others.find(({ name, isServed = false }) => {
+      return name === settings.engine && isServed === (settings.target === "store");
+    });
+    if (other !== undefined) {
+      const reason = other.lackOf(settings);
+      if (reason === undefined)
+        contenders.push({ store: other, settings, isProgram: !other.isServed });
+      else skip(other.name, reason);
+      continue;
+    }
+    const { engine, cluster } = settings;
+    const label = cluster === undefined ? engine : clusterLabel(engine, cluster);
+    try {
+      const { store, supports } = await loadStore(settings, options);
+      const { runs } = planSuite(suite, settings, 1);
+      const demands = runs.flatMap((run) => demandsOf(run.workload, exampleOf(settings, run)));
+      const limit = coldLimit(settings, supports) ?? sizeLimit(supports, demands)?.reason;
+      // With other settings it may do these.
+      const lack = generatorLimit(settings) ?? durabilityLimit(settings.durability, supports);
+      if (limit !== undefined) unfit.push({ engine: label, reason: limit });
+      else if (lack !== undefined) skip(label, lack);
+      else {
+        if (cluster === undefined) await probeEngine(settings, options);
+        contenders.push({ store, settings, isProgram: false });
+      }
+    } catch (error) {
+      if (isLeftOut(error, settings))
+        skip(label, error.message, error.code === "ENGINE_UNAVAILABLE");
+      else if (error instanceof EngineError && error.code === "ENGINE_OPTION")
+        refused.set(engine, error);
+      else throw error;
+    }
+  }
+  for (const [engine, error] of refused) {
+    // Its other settings may fit.
+    if (!contenders.some(({ settings }) => settings.engine === engine)) throw error;
+    skip(engine, error.message);
+  }
+  const [first] = unfit;
+  if (first !== undefined && contenders.length + skipped.length === 0) {
+    throw new EngineError("ENGINE_UNSUPPORTED", `engine ${first.engine}: ${first.reason}`);
+  }
+  for (const { engine, reason } of unfit) skip(engine, reason);
+  return { contenders: withNames(contenders, asked), skipped };
+}
+
+/**
+ * Whether an engine is skipped instead of failing the comparison: its package is not installed, or
+ * no node can run on it. A user's module that does not load is an error.
+ */
+function isLeftOut(error: unknown, { engine, cluster }: SuiteSettings): error is EngineError {
+  if (!(error instanceof EngineError)) return false;
+  if (error.code === "ENGINE_UNSUPPORTED") return cluster !== undefined;
+  return error.code === "ENGINE_UNAVAILABLE" && engineNames().includes(engine);
+}
+
+async function loadStore(
+  { engine: name, cores = 1, cluster }: SuiteSettings,
+  options: LoadOptions,
+) {
+  const engine = await loadMeasured(name);
+  if (cores > 1 && !canShare(engine)) throw cannotShare(name);
+  const { supports } = engine;
+  if (cluster === undefined) {
+    return {
+      supports,
+      store: { name: engine.name, execute: createSuiteExecutor(engine, options) },
+    };
+  }
+  const { clusterModule } = await import("../../stores/in-process-cluster.ts");
+  const module = clusterModule(engine, cluster, options.timer);
+  const execute = createSuiteExecutor(module, options);
+  return {
+    supports: module.supports,
+    store: { name: module.name, execute, cluster: module.cluster! },
+  };
+}
+
+/** Executes a suite as one trial of this store. */
+export function createSuiteExecutor(
+  { name, supports }: { readonly name: string; readonly supports: Capabilities },
+  { suite, execute }: Pick<LoadOptions, "suite" | "execute">,
+): ComparedStore["execute"] {
+  return async function* (settings, { run: repeat, dataDir: _, ...observer }) {
+    const leftOut = new Set<string>();
+    const leaveOut = (benchmark: string, why: string) => {
+      if (leftOut.has(benchmark)) return;
+      observer.progress.leftOut(`${name} ${benchmark} is left out: ${why}`);
+      leftOut.add(benchmark);
+    };
+    const { runs, rehearsal = [] } = planSuite(suite, settings, repeat);
+    for (const run of runs) {
+      const lacking = lackOf(run, exampleOf(settings, run), supports);
+      if (lacking !== undefined) leaveOut(run.workload.name, lacking);
+    }
+    const isIn = ({ workload }: PlannedRun) => !leftOut.has(workload.name);
+    for (let left = runs.filter(isIn); left.length > 0; left = left.filter(isIn)) {
+      try {
+        const trial = { runs: left, rehearsal: rehearsal.filter(isIn) };
+        for await (const row of execute(trial, observer)) {
+          const [run] = left;
+          left = left.slice(1);
+          // An interrupted run may have no metrics.
+          if (row.operations > 0 || !row.partial)
+            yield suiteRow(row, run!, exampleOf(settings, run!));
+        }
+        return;
+      } catch (error) {
+        const { code, message } = error as Error & { readonly code?: string };
+        const [next] = left;
+        const kinds = next === undefined ? [] : exampleOf(settings, next).kinds;
+        // Some stores say only when they are asked that they have no order.
+        if (!kinds.includes(OperationKind.scan) || code !== "STORE_UNSUPPORTED") throw error;
+        leaveOut(next!.workload.name, message);
+      }
+    }
+  };
+}
+
+/** Without what all rows of a comparison have in common, which is in its settings. */
+function suiteRow(row: Row, { workload }: PlannedRun, example: Workload): Row {
+  // Named workloads may have sizes of their own.
+  const { recordCount: records, recordBytesMax: valueBytes } = example;
+  return { ...withoutPlan(row), ...(workload.dbBench === undefined && { records, valueBytes }) };
+}
+
+/**
+ * Names rows by their modules, adds the requested name where two modules have the same, and their
+ * settings where one engine was asked for with several.
+ */
+function withNames(all: readonly Contender[], asked: readonly SuiteSettings[]): Contender[] {
+  return all.map((each) => {
+    const { store, settings } = each;
+    const { engine, engineSettings } = settings;
+    const isShared = all.some((other) => {
+      return other.store.name === store.name && other.settings.engine !== engine;
+    });
+    const isVaried = asked.some((other) => {
+      return other.engine === engine && !isDeepStrictEqual(other.engineSettings, engineSettings);
+    });
+    const own = isShared && engine !== store.name ? `${store.name} (${engine})` : store.name;
+    const name = isVaried ? withSettings(own, engineSettings) : own;
+    return name === store.name ? each : { ...each, store: { ...store, name } };
+  });
+}
+
+/** Detects a missing package or a wrong setting before other engines run. */
+function probeEngine(
+  { engine, engineSettings: settings, durability, cacheBytes }: SuiteSettings,
+  { dataParent }: LoadOptions,
+): Promise<void> {
+  return openOnce(engine, dataParent, { durability, cacheBytes, settings });
+}

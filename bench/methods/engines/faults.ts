@@ -1,0 +1,211 @@
+// `engines --suite faults`: finds out which engines report damage, and which return wrong data.
+
+import fs from "node:fs";
+import os from "node:os";
+import type { Durability } from "../../../engines/engine.ts";
+import { EngineError } from "../../../engines/errors.ts";
+import { loadEngine } from "../../../engines/registry.ts";
+import { type Clock, wallClockMs } from "../../../engines/storage/machine.ts";
+import { FAULT_NAMES, type FaultName } from "../../../reports/model/fault-kinds.ts";
+import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
+import { formatCommand, formatCount } from "../../../reports/text/format.ts";
+import { captureEnvironment } from "../../doctor/environment.ts";
+import { LIMITS } from "../../fault-suite/engine-child.ts";
+import { hurtEngine, type TriedEngine } from "../../fault-suite/suite.ts";
+import { parseSettings } from "../../spec/engine-list.ts";
+import type { Spec } from "../../spec/fields.ts";
+import { parseCount } from "../../spec/numbers.ts";
+import { DataDir } from "../../system/data-dir.ts";
+import { checkDataFolder } from "../../system/folders.ts";
+import { oneOf, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
+import { ENGINES_FIELDS, type EnginesSpec, FAULTS, listEngines } from "./spec.ts";
+
+const MAX_MS = 300_000;
+
+interface FaultPlan {
+  /** The values of `--setting`, each as the user wrote it. */
+  readonly settings: readonly string[];
+  readonly names: readonly string[];
+  readonly faults: readonly FaultName[];
+  readonly only: number | undefined;
+  readonly durability: Durability;
+  readonly seconds: number;
+  readonly seed: number;
+}
+
+/** Throws UsageError. */
+export function planFaults(given: Spec): FaultPlan {
+  const spec = ENGINES_FIELDS.withDefaults<EnginesSpec>(given);
+  const { durability, workload, seed } = ENGINES_FIELDS.readSettings(spec, {
+    workload: { name: FAULTS },
+  });
+  const { time = [] } = workload[0]!;
+  if (durability.length > 1 || time.length > 1) {
+    throw new UsageError("--suite faults takes one --durability, and one --time");
+  }
+  const names = listEngines(spec);
+  const named = spec.benchmarks && parseList("--benchmarks", spec.benchmarks);
+  const faults = named ? named.map((name) => oneOf("fault", name, FAULT_NAMES)) : FAULT_NAMES;
+  const only = spec.case === undefined ? undefined : parseCount("--case", spec.case, { min: 0 });
+  if (only !== undefined && (names.length > 1 || faults.length > 1)) {
+    throw new UsageError(
+      "--case is one case of one engine: name them with --engines, --benchmarks",
+    );
+  }
+  return {
+    names,
+    settings: spec.setting,
+    faults,
+    only,
+    durability: checkDurability(durability[0]!),
+    seconds: (time[0] ?? MAX_MS) / 1000,
+    seed,
+  };
+}
+
+/** Throws UsageError also for a level at which no loss is a lie. */
+function checkDurability(durability: Durability): Durability {
+  if (durability !== "memory") return durability;
+  throw new UsageError(
+    "--durability memory promises nothing after a kill, so no loss would be a lie; " +
+      "take os, group or sync",
+  );
+}
+
+/** Engines that can take part; the others go to `skipped`. */
+async function loadEngines(
+  { names, durability, settings }: FaultPlan,
+  skipped: FaultResult["skipped"],
+): Promise<TriedEngine[]> {
+  const engineSettings = parseSettings(settings, names);
+  const engines: TriedEngine[] = [];
+  for (const specifier of names) {
+    const module = await loadEngine(specifier);
+    const skip = (reason: string) => skipped.push({ engine: module.name, reason });
+    if (!module.supports.persistent) skip("it keeps nothing");
+    else if (!module.supports.durability.includes(durability))
+      skip(`it has no level ${durability}`);
+    else {
+      const settings = engineSettings.get(specifier) ?? {};
+      engines.push({ name: module.name, specifier, module, settings });
+    }
+  }
+  return engines.map((engine) => {
+    const isAlone = engines.filter(({ name }) => name === engine.name).length === 1;
+    return isAlone ? engine : { ...engine, name: `${engine.name} (${engine.specifier})` };
+  });
+}
+
+interface FaultContext extends WarningSink {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** How the user calls ringbench, for the commands that repeat a case. */
+  readonly program: string;
+  readonly argv: readonly string[];
+  /** Receives the number of rows that are planned. */
+  onBegin(rows: number): void;
+  onRow(row: FaultRow): void;
+}
+
+/** @param parent of the temporary folder for data; undefined for the default */
+export async function measureFaults(
+  plan: FaultPlan,
+  parent: string | undefined,
+  context: FaultContext,
+): Promise<FaultResult> {
+  const dataParent = checkDataFolder(context, "--dir", parent);
+  const startedAtMs = wallClockMs();
+  const environment = captureEnvironment(dataParent);
+  const skipped: FaultResult["skipped"] = [];
+  const engines = await loadEngines(plan, skipped);
+  const data = new DataDir(dataParent);
+  let rows: FaultRow[];
+  try {
+    const dir = data.emptyDir("faults");
+    fs.mkdirSync(dir, { recursive: true });
+    rows = await injectFaults(context, plan, { engines, skipped, dir });
+  } finally {
+    data.close();
+  }
+  checkCase(plan, rows);
+  return {
+    schemaVersion: 1,
+    kind: "faults",
+    title: `Faults: ${plan.names.join(", ")}`,
+    startedAt: new Date(startedAtMs).toISOString(),
+    finishedAt: new Date(wallClockMs()).toISOString(),
+    partial: context.signal.aborted,
+    command: ["ringbench", ...context.argv],
+    seed: plan.seed,
+    environment,
+    skipped,
+    rows,
+  };
+}
+
+/** Throws UsageError. How many cases there are is known only once a store was made. */
+function checkCase({ only }: FaultPlan, [row]: readonly FaultRow[]): void {
+  const { possible = 0, fault, engine } = row ?? {};
+  if (only === undefined || possible === 0 || only < possible) return;
+  const count = `${fault} of ${engine} has ${formatCount(possible)}`;
+  throw new UsageError(`there is no --case ${only}: ${count}, from 0 to ${possible - 1}`);
+}
+
+interface Injection {
+  readonly engines: readonly TriedEngine[];
+  /** Gets engines whose store cannot be made. */
+  readonly skipped: FaultResult["skipped"];
+  readonly dir: string;
+}
+
+/** Several engines at a time, as there are cores. Rows in the order of engines and faults. */
+async function injectFaults(
+  context: FaultContext,
+  plan: FaultPlan,
+  { engines, skipped, dir }: Injection,
+): Promise<FaultRow[]> {
+  const { faults, only, durability, seconds, seed, settings } = plan;
+  const { clock, signal } = context;
+  const atOnce = Math.min(os.availableParallelism(), engines.length);
+  const batches = Math.ceil(engines.length / atOnce);
+  context.onBegin(engines.length * faults.length);
+  const options = {
+    durability,
+    seed,
+    faults,
+    dir,
+    signal,
+    clock,
+    limits: LIMITS,
+    secondsEach: seconds / batches / faults.length,
+    ...(only === undefined ? {} : { only }),
+    commandOf: (engine: string, fault: FaultName, n: number) => {
+      const its = settings.filter((text) => parseSettings([text], plan.names).has(engine));
+      const what = ["--engines", engine, "--benchmarks", fault, "--case", `${n}`];
+      const how = ["--durability", durability, "--seed", `${seed}`];
+      const set = its.flatMap((text) => ["--setting", text]);
+      const args = ["engines", "--suite", "faults", ...what, ...how, ...set];
+      return `${context.program} ${formatCommand(args)}`;
+    },
+  };
+  const rows = new Map<TriedEngine, FaultRow[]>(engines.map((engine) => [engine, []]));
+  // Kept one by one, since an engine may fail for good after some of them.
+  const onRow = (of: TriedEngine, row: FaultRow): void => {
+    rows.get(of)!.push(row);
+    context.onRow(row);
+  };
+  const next = engines.values();
+  const work = async (): Promise<void> => {
+    for (const engine of next) {
+      try {
+        await hurtEngine(engine, { ...options, onRow: (row) => onRow(engine, row) });
+      } catch (error) {
+        const isAbsent = error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE";
+        const reason = isAbsent ? "not installed" : (error as Error).message;
+        skipped.push({ engine: engine.name, reason });
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: atOnce }, work));
+  return [...rows.values()].flat();
+}

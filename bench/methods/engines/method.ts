@@ -1,0 +1,210 @@
+// The method of `engines`: compares several stores under the same workload and durability.
+
+import fs from "node:fs";
+import type { Row } from "../../../reports/model/result.ts";
+import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
+import type { Program } from "../../db-bench/program.ts";
+import { latencyBuckets } from "../../measure/latency-buckets.ts";
+import { hashCode } from "../../plan/user-modules.ts";
+import type { Benchmark, Session } from "../../run/benchmark.ts";
+import { checkCanBeCold } from "../../run/cold.ts";
+import { dbBenchSuite } from "../../run/db-bench-suite.ts";
+import { createExecutor, createRunExecutor } from "../../run/executor.ts";
+import { dataFolder, openKeptStores } from "../../run/kept-folder.ts";
+import { checkLimits } from "../../run/memory-limits.ts";
+import { checkResumableFolder } from "../../run/resume.ts";
+import { StartedServers } from "../../run/started-servers.ts";
+import { storeIn } from "../../run/store-address.ts";
+import { type SuiteSettings, suiteRuns } from "../../run/suite.ts";
+import { checkCores, warnOfCores } from "../../spec/engine-list.ts";
+import type { Spec } from "../../spec/fields.ts";
+import type { AskedSettings } from "../../spec/table.ts";
+import { checkDataFolder } from "../../system/folders.ts";
+import { UsageError } from "../../system/usage.ts";
+import { describeConfig } from "./config.ts";
+import { type Contender, loadContenders } from "./contenders.ts";
+import { findNativeStores } from "./native-stores.ts";
+import { describePlan } from "./plan-text.ts";
+import { connectServedStores } from "./served-stores.ts";
+import { ENGINES_FIELDS, parseQuestion, type SuiteQuestion } from "./spec.ts";
+import { compareEngines, planRounds } from "./trials.ts";
+
+export interface EnginesOptions {
+  /** The parent of the temporary folders for data. Default: the output folder, or `results`. */
+  readonly dir?: string | undefined;
+  /** The folder in which loaded stores are kept for later benchmarks. */
+  readonly keep?: string | undefined;
+}
+
+export interface EnginesDetails {
+  /** Whether every store that was skipped is optional and not installed. */
+  readonly isAllAbsent: boolean;
+}
+
+export async function prepareEngines(
+  spec: Spec,
+  options: EnginesOptions,
+  session: Session,
+): Promise<Benchmark<EnginesDetails>> {
+  const question = parseQuestion(spec);
+  const { suite, common } = question;
+  const { part, asked, contenders, skipped, programs, dataParent } = await openStores(
+    question,
+    options,
+    session,
+  );
+  const leftOut = skipped.map(({ engine, reason }) => `engine ${engine} is left out: ${reason}`);
+  for (const line of leftOut) session.warn(line);
+  const rounds = planRounds(suite, contenders, part.repeat);
+  const engines = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
+  const recorded = ENGINES_FIELDS.record(spec, {
+    targets: engines.map(({ target }) => target),
+    derived: deriveDefaults(part),
+  });
+  return {
+    dataParent,
+    spec: recorded,
+    engines,
+    withCode: question.spec.withCode,
+    plan: { runs: rounds.flat().flatMap(({ planned }) => planned), leftOut },
+    journal: { spec: { ...recorded, inputs: identifyInputs(asked, programs) } },
+    describe: (scheduler) => describePlan(rounds, scheduler),
+    async measure(scheduler) {
+      const comparison = { suite, contenders, rounds, dataParent };
+      const { failed, rows, ...outcome } = await compareEngines(comparison, scheduler);
+      if (outcome.partial && session.out !== undefined) {
+        const isKept = rounds.flat().map(({ key }) => scheduler.isDone(key));
+        session.warn(describeKept(isKept));
+      }
+      const stores = contenders.map(({ store }) => store);
+      const allSkipped = [...skipped, ...failed];
+      return {
+        ...outcome,
+        kind: "engines",
+        title: `${suite.name}: ${listNames(part, contenders).join(", ")}`,
+        seed: common.seed,
+        config: describeConfig({ suite, asked, part }, stores),
+        skipped: allSkipped,
+        rows: question.spec.histogram ? rows.map(addBuckets) : rows,
+        warnings: [...stores.flatMap(({ warnings }) => warnings ?? []), ...listWarnings(rows)],
+        details: {
+          isAllAbsent: allSkipped.length > 0 && allSkipped.every(({ isAbsent }) => isAbsent),
+        },
+      };
+    },
+  };
+}
+
+/** Acquires what the trials need, except in a dry run, and finds out which stores can take part. */
+async function openStores(question: SuiteQuestion, options: EnginesOptions, session: Session) {
+  const { spec, suite, clusters, common } = question;
+  const { isDryRun, timer } = session;
+  if (options.keep !== undefined) checkCanBeKept(question);
+  const { clients, cores = [1] } = question.part.load[0]!;
+  const generators = checkCores(cores, Math.max(...clients), "--clients");
+  await session.allowMemoryLimits(
+    question.part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? [],
+  );
+  const stores = isDryRun ? undefined : openKeptStores(session, options.keep);
+  const dataParent = chooseDataParent(options, session);
+  if (!isDryRun) checkResumableFolder(session.out);
+  if (spec.cold) checkCanBeCold(dataParent);
+  const native = findNativeStores(spec, question.part.engine);
+  const part = isDryRun ? question.part : await startDatabase(question.part, dataParent, session);
+  const execute = createExecutor(session, { dataParent, seed: common.seed, stores });
+  const served = await connectServedStores(session, storeIn(part), { suite, execute });
+  const others = [...native.stores, ...served];
+  const asked = suiteRuns(part, clusters, others).map((run) => ({ ...run, ...common }));
+  if (!isDryRun) await checkLimits(asked, createRunExecutor(session, { dataParent }));
+  warnOfCores(session, generators);
+  const loaded = await loadContenders({ suite, asked, others, dataParent, execute, timer });
+  const skipped = [...loaded.skipped, ...native.skipped];
+  const { contenders } = loaded;
+  return { part, asked, contenders, skipped, programs: native.programs, dataParent };
+}
+
+/** Throws UsageError if the first benchmark loads no records. */
+function checkCanBeKept({ suite, common: { benchmarks } }: SuiteQuestion): void {
+  if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
+  const what = `--keep is for loaded records, and ${benchmarks[0]} begins without any`;
+  throw new UsageError(`${what}: name others in --benchmarks, or leave --keep out`);
+}
+
+function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): string {
+  if (keep !== undefined) return dataFolder(session, { keep, ...(dir !== undefined && { dir }) });
+  const isBesideReport = dir === undefined && session.out !== undefined;
+  return checkDataFolder(session, isBesideReport ? "--out" : "--dir", dir ?? session.out);
+}
+
+/** Starts the database if `--store` only names one, and returns the settings with its address. */
+async function startDatabase(
+  part: AskedSettings,
+  dataParent: string,
+  session: Session,
+): Promise<AskedSettings> {
+  const [store] = part.store ?? [];
+  if (store?.address === undefined) return part;
+  const servers = new StartedServers(session, dataParent);
+  session.defer(() => servers.close());
+  const address = await servers.addressOf(store.address, part.durability[0]!);
+  return { ...part, store: [{ ...store, address }] };
+}
+
+/** Returns the defaults that depend on other fields. */
+function deriveDefaults({ workload: [workload] }: AskedSettings) {
+  const { name: benchmarks, records, operations, value } = workload!;
+  const isSingle = operations === undefined && records.length === 1;
+  return {
+    benchmarks,
+    value: value.map(String),
+    ...(isSingle && { operations: records.map(String) }),
+  };
+}
+
+/**
+ * Identifies what the spec only names, so that a resume notices a change. The journal does so for
+ * the code of engines. Traces and programs are too large to be hashed at each start.
+ */
+function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Program[]) {
+  const paths = [asked[0]!.workload.trace ?? [], ...programs.map(({ words }) => words)].flat();
+  return {
+    adapters: hashCode(asked.filter(({ target }) => target === "store")),
+    programs: programs.map(({ name, version }) => `${name} ${version}`),
+    files: paths.filter(fs.existsSync).flatMap((path) => {
+      const stats = fs.statSync(path);
+      return stats.isFile() ? { path, sizeBytes: stats.size, modifiedMs: stats.mtimeMs } : [];
+    }),
+  };
+}
+
+/** @param isKept whether the journal has it, for each trial */
+function describeKept(isKept: readonly boolean[]): string {
+  const kept = isKept.filter(Boolean).length;
+  if (kept === 0) return "no store has finished all benchmarks, so there is nothing to continue";
+  return (
+    `${kept} of ${isKept.length} trials (all benchmarks on one store) ${kept === 1 ? "is" : "are"} kept; ` +
+    "the others would start again with their first benchmark"
+  );
+}
+
+/** Engines have the names that were asked for, and other stores those of their rows. */
+function listNames(part: AskedSettings, contenders: readonly Contender[]): string[] {
+  const others = contenders.filter(
+    ({ store, isProgram }) => isProgram || store.cluster !== undefined,
+  );
+  return [
+    ...new Set([...part.engine, ...others.map(({ store }) => store)].map(({ name }) => name)),
+  ];
+}
+
+/** Finds the warnings of programs in rows, since those from the journal have no other record. */
+function listWarnings(rows: readonly Row[]): string[] {
+  return rows.flatMap(({ engine, notes }) =>
+    notes.filter((note) => note.startsWith(`${engine} warns: `)),
+  );
+}
+
+function addBuckets(row: Row): Row {
+  const buckets = latencyBuckets(row);
+  return buckets.length === 0 ? row : { ...row, latencyBuckets: buckets };
+}

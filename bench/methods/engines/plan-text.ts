@@ -1,0 +1,66 @@
+// Describes the plan of `engines`, before it measures and in a dry run.
+
+import { formatCount, formatRoughly } from "../../../reports/text/format.ts";
+import { factorsText } from "../../plan/plan-text.ts";
+import type { PlanDescription } from "../../run/benchmark.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import type { PlannedTrial } from "./trials.ts";
+
+const TRIALS_SHOWN = 50;
+
+export async function describePlan(
+  rounds: readonly (readonly PlannedTrial[])[],
+  scheduler: Scheduler,
+): Promise<PlanDescription> {
+  const all = rounds.flat();
+  if (all.length === 0) return { estimatedMs: 0, runs: 0, summary: [], details: [] };
+  const left = all.filter(({ key }) => !scheduler.isDone(key));
+  const estimatedMs = await scheduler.estimateMs(left.flatMap(({ runs }) => runs));
+  const { benchmarks } = all[0]!.contender.settings;
+  const times = rounds.length === 1 ? "once" : `${formatCount(rounds.length)} times, interleaved`;
+  const doneRuns = countRuns(all) - countRuns(left);
+  const done = `${formatCount(doneRuns)} of them ${doneRuns === 1 ? "is" : "are"} done already`;
+  const hidden = all.length - TRIALS_SHOWN;
+  return {
+    estimatedMs,
+    runs: countRuns(left),
+    summary: [
+      `${count(countRuns(all), "run")}: ${count(benchmarks.length, "benchmark")} on ` +
+        `${count(rounds[0]!.length, "store")}, ${times}${formatEstimate(left, estimatedMs)}`,
+      ...(doneRuns === 0 ? [] : [done]),
+    ],
+    details: [
+      `benchmarks: ${benchmarks.join(", ")}`,
+      "",
+      ...all
+        .slice(0, TRIALS_SHOWN)
+        .map((trial, i) => `${String(i + 1).padStart(4)}  ${formatTrial(trial)}`),
+      ...(hidden > 0 ? [`      and ${formatCount(hidden)} more`] : []),
+    ],
+  };
+}
+
+function formatEstimate(left: readonly PlannedTrial[], estimatedMs: number): string {
+  if (estimatedMs === 0) return "";
+  const programs = left.flatMap(({ contender }) =>
+    contender.isProgram ? contender.store.name : [],
+  );
+  const unknown =
+    programs.length === 0 ? "" : `, plus the time of ${[...new Set(programs)].join(", ")}`;
+  return `; about ${formatRoughly(estimatedMs)}${unknown}`;
+}
+
+function formatTrial({ contender: { store, settings }, repeat }: PlannedTrial): string {
+  const { engine: _, ...factors } = settings.factors ?? {};
+  return [store.name, factorsText(factors), `run ${repeat}`]
+    .filter((part) => part !== "")
+    .join(", ");
+}
+
+function countRuns(trials: readonly PlannedTrial[]): number {
+  return trials.reduce((sum, { planned }) => sum + planned.length, 0);
+}
+
+function count(number: number, noun: string): string {
+  return `${formatCount(number)} ${noun}${number === 1 ? "" : "s"}`;
+}
