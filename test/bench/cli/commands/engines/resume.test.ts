@@ -1,0 +1,202 @@
+// `engines --out DIR` continues an interrupted comparison, and `--dry-run` only plans one.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import { problemsOf, readContribution } from "../../../../../bench/publish/check.ts";
+import { publishedText } from "../../../../../reports/files/published-text.ts";
+import { parseResult, type Row } from "../../../../../reports/model/result.ts";
+import { changedEngine } from "../../../../support/changed-engine.ts";
+import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { cli, cliWith } from "../../run-cli.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-engines-resume-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+afterEach(() => vi.restoreAllMocks());
+
+const SUITE = ["--suite", "ycsb", "--benchmarks", "workloada,workloadc", "--records", "50"];
+const TWICE = ["--engines", "memory,hashlog", ...SUITE, "--repeat", "2"];
+
+let folders = 0;
+const nameFolder = () => path.join(dir, `out-${++folders}`);
+const read = (out: string, name: string) => fs.readFileSync(path.join(out, name), "utf8");
+const readResult = (out: string) => parseResult(read(out, "result.json"));
+const listNames = (rows: readonly Row[]) => {
+  return rows.map(({ engine, benchmark, run, factors }) => ({ engine, benchmark, run, factors }));
+};
+
+/** @param isLast whether Ctrl-C comes during this run */
+async function engines(args: readonly string[], out: string, isLast = (_: PlannedRun) => false) {
+  const others = process.listeners("SIGINT");
+  const onRun = (run: PlannedRun) => {
+    if (!isLast(run)) return;
+    const own = process.listeners("SIGINT").filter((listener) => !others.includes(listener));
+    for (const listener of own) listener("SIGINT");
+  };
+  const fake = createFakeExecutor({ onRun });
+  // A clock that stands still makes all signals one interrupt.
+  const context = { executeTrial: fake.executeTrial, clock: { now: () => 0 } };
+  const ended = await cliWith(context, "engines", ...args, "--out", out);
+  const trials = fake.trials.map(({ runs: [run] }) => `${run!.engine} ${run!.repeat}`).sort();
+  return { ...ended, trials };
+}
+
+async function interruptInSecondRound(args = TWICE) {
+  const out = nameFolder();
+  const ended = await engines(args, out, ({ repeat }) => repeat === 2);
+  expect(ended.exit).toBe(130);
+  return { ...ended, folder: out };
+}
+
+describe("an interrupted comparison", () => {
+  test("continues with the missing trials, and ends like an uninterrupted one", async () => {
+    const { folder, err } = await interruptInSecondRound();
+    expect(err).toContain("2 of 4 trials (all benchmarks on one store) are kept");
+    expect(err).toContain("go on with: ringbench engines --engines memory,hashlog");
+    const kept = readResult(folder).rows.filter(({ run }) => run === 1);
+
+    const resumed = await engines(TWICE, folder);
+    expect(resumed).toMatchObject({ exit: 0, trials: ["hashlog 2", "memory 2"] });
+    expect(resumed.err).toContain("4 of them are done already");
+    const result = readResult(folder);
+    expect(result.rows.filter(({ run }) => run === 1)).toEqual(kept);
+    expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([4, 4]);
+
+    const other = nameFolder();
+    await engines(TWICE, other);
+    const { rows, config, experiment, title } = readResult(other);
+    expect(listNames(result.rows)).toEqual(listNames(rows));
+    expect(result).toMatchObject({ partial: false, config, experiment, title });
+    expect(fs.readdirSync(folder)).toEqual(fs.readdirSync(other));
+    expect(fs.readdirSync(folder).filter((name) => /^(runs\.jsonl|LOCK)$/.test(name))).toEqual([]);
+
+    const again = await engines(TWICE, folder);
+    expect(again).toMatchObject({ exit: 64, trials: [] });
+    expect(again.err).toContain("holds a result already");
+  });
+
+  test("with one repeat keeps the settings that were finished", async () => {
+    const out = nameFolder();
+    const args = ["--engines", "memory", ...SUITE, "--value", "100,200", "--seed", "0"];
+    await engines(args, out, ({ workload }) => workload.valueBytes === 200);
+    expect(await engines(args, out)).toMatchObject({ exit: 0, trials: ["memory 1"] });
+    expect(readResult(out).rows.map(({ valueBytes }) => valueBytes)).toEqual([100, 200, 100, 200]);
+  });
+
+  test("does not offer to continue if no store has finished", async () => {
+    const out = nameFolder();
+    const isLast = ({ workload }: PlannedRun) => workload.name === "workloadc";
+    const { exit, err } = await engines(["--engines", "memory", ...SUITE], out, isLast);
+    expect([exit, readResult(out).rows.length]).toEqual([130, 2]);
+    expect(err).toContain("there is nothing to continue");
+    expect(err).not.toContain("go on with");
+  });
+
+  async function expectRefused(args: readonly string[], out: string, message: RegExp) {
+    const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
+    const before = files();
+    const { exit, err, trials } = await engines(args, out);
+    expect(err).toMatch(message);
+    expect([exit, trials, files()]).toEqual([64, [], before]);
+  }
+
+  test("is refused with other flags, and on another machine", async () => {
+    const { folder } = await interruptInSecondRound();
+    await expectRefused([...TWICE, "--clients", "2"], folder, /holds the runs of another/);
+    vi.spyOn(os, "totalmem").mockReturnValue(os.totalmem() + 2 ** 36);
+    await expectRefused(TWICE, folder, /another machine/);
+  });
+
+  test("is refused after a change to the code of an engine", async () => {
+    const engine = changedEngine(dir, "mine", "{}");
+    const args = ["--engines", engine, ...SUITE, "--repeat", "2"];
+    const { folder } = await interruptInSecondRound(args);
+    fs.appendFileSync(engine, "\n// changed\n");
+    await expectRefused(args, folder, /holds the runs of another/);
+  });
+
+  test("is refused after a change to its trace", async () => {
+    const trace = path.join(dir, "trace.csv");
+    fs.writeFileSync(trace, "operation,key,size\nset,a,10\nget,a,\n");
+    const args = ["--engines", "memory", "--suite", "patterns", "--trace", trace, "--repeat", "2"];
+    const { folder } = await interruptInSecondRound(args);
+    fs.appendFileSync(trace, "set,b,10\n");
+    await expectRefused(args, folder, /holds the runs of another/);
+  });
+
+  test("continues after kill -9, with a result that can be published", async () => {
+    const out = nameFolder();
+    const marker = path.join(dir, "hang");
+    fs.writeFileSync(marker, "");
+    // The engine hangs when the journal has a trial, so that the kill never comes too late.
+    const engine = path.join(dir, "hanging.mjs");
+    const journal = JSON.stringify(path.join(out, "runs.jsonl"));
+    fs.writeFileSync(
+      engine,
+      `import fs from "node:fs";
+       import { memoryModule } from ${JSON.stringify(path.resolve("engines/memory/memory.ts"))};
+       const hasTrial = () => fs.existsSync(${journal}) && /"rows"/.test(fs.readFileSync(${journal}));
+       export const engine = { ...memoryModule, name: "hanging", open: (options) => {
+         if (!hasTrial() || !fs.existsSync(${JSON.stringify(marker)})) return memoryModule.open(options);
+         console.error("hangs now");
+         return new Promise(() => setInterval(() => {}, 1000));
+       } };`,
+    );
+    const args = ["engines", "--engines", engine, ...SUITE, "--repeat", "2", "--out", out];
+    const child = spawn(process.execPath, [path.resolve("bench/cli/main.ts"), ...args]);
+    child.stderr.on("data", (text) => /hangs now/.test(text) && child.kill("SIGKILL"));
+    expect(await once(child, "exit")).toEqual([null, "SIGKILL"]);
+    fs.rmSync(marker);
+
+    const { exit, err } = await cli(...args);
+    expect([exit, err]).toEqual([0, expect.stringContaining("2 of them are done already")]);
+    const result = readResult(out);
+    expect(result.rows.map(({ run }) => run)).toEqual([1, 2, 1, 2]);
+    expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([2, 2]);
+    const published = path.join(dir, "published.json");
+    fs.writeFileSync(published, publishedText(result, { makerOf: [], licence: "CC0-1.0" }));
+    expect(problemsOf(readContribution(published), undefined)).toEqual([]);
+  }, 120_000);
+});
+
+test("a store that fails takes no further part, and is tried again by the same command", async () => {
+  const out = nameFolder();
+  const failed = await engines(TWICE, out, ({ engine }) => {
+    if (engine === "hashlog") throw new Error("planted");
+    return false;
+  });
+  expect(failed).toMatchObject({ exit: 70, trials: ["hashlog 1", "memory 1", "memory 2"] });
+  expect(failed.err).toContain("hashlog goes no further: planted");
+  expect(await engines(TWICE, out)).toMatchObject({ exit: 0, trials: ["hashlog 1", "hashlog 2"] });
+});
+
+describe("--dry-run", () => {
+  test("lists the trials in their order, starts no database, and leaves nothing", async () => {
+    const folder = nameFolder();
+    const args = [...TWICE, "--store", "redis", "--seed", "0", "--dry-run"];
+    const { exit, out, err, trials } = await engines(args, folder);
+    expect([exit, err, trials, fs.existsSync(folder)]).toEqual([0, "", [], false]);
+    expect(out).toMatch(/^12 runs: 2 benchmarks on 3 stores, 2 times, interleaved; about \d+.s\n/);
+    expect(
+      [...out.matchAll(/^ +\d {2}(\w+), run (\d)$/gm)].map(([, store, run]) => `${store} ${run}`),
+    ).toEqual(["memory 1", "hashlog 1", "redis 1", "hashlog 2", "redis 2", "memory 2"]);
+  });
+
+  test("prints every run with --json", async () => {
+    const { out } = await engines([...TWICE, "--dry-run", "--json"], nameFolder());
+    const { runs } = JSON.parse(out) as { runs: PlannedRun[] };
+    const names = runs.map(
+      ({ engine, workload, repeat }) => `${engine} ${workload.name} ${repeat}`,
+    );
+    expect([names.length, new Set(names).size]).toEqual([8, 8]);
+  });
+
+  test("is refused by --suite faults", async () => {
+    const { exit, err } = await cli("engines", "--suite", "faults", "--dry-run");
+    expect([exit, err]).toEqual([64, expect.stringContaining("--suite faults has no --dry-run")]);
+  });
+});
