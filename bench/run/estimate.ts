@@ -7,7 +7,6 @@ import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { offeredPerSec } from "../measure/offer.ts";
 import { SILENT } from "../measure/progress.ts";
-import { Forecast } from "../plan/forecast.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { PlannedRun, RunWorkload } from "../plan/planned-run.ts";
 import type { Computation } from "../spec/computed.ts";
@@ -180,23 +179,4 @@ function rateOf({ workload }: PlannedRun, row: Row): number | undefined {
   const isReading = kind === OperationKind.read || kind === OperationKind.scan;
   const own = perOperation.find(({ operation }) => operation === (isReading ? "READ" : "UPDATE"));
   return (rate * latencyNs.mean) / (own?.service?.mean || latencyNs.mean);
-}
-
-// While the plan runs
-
-interface ForecastOptions extends Omit<ConstructorParameters<typeof Forecast>[0], "totalMs"> {
-  /** Number of concurrent runs in virtual time; the default is 1. */
-  readonly virtualAtOnce?: number;
-}
-
-/** Estimates the time of runs after a trial, and corrects it as they end. */
-export async function forecastRuns(
-  runs: readonly EstimatedRun[],
-  { virtualAtOnce = 1, clock, tell, ...trial }: ForecastOptions & TrialOptions,
-): Promise<{ readonly totalMs: number; readonly ended: (runs: readonly EstimatedRun[]) => void }> {
-  const ratesOf = await tryRates(runs, trial);
-  const msOf = (some: readonly EstimatedRun[]) => estimateMs(some, virtualAtOnce, ratesOf);
-  const totalMs = msOf(runs);
-  const forecast = new Forecast({ clock, totalMs, tell });
-  return { totalMs, ended: (some) => forecast.ended(msOf(some)) };
 }

@@ -37,24 +37,3 @@ export function openKeptStores(session: Session, keep: string | undefined): Kept
   warnOfLeftovers(session, dir);
   return stores;
 }
-
-/** Lets `work` use the stores in the folder that `--keep` names, if it does. */
-export async function withKeptStores<T>(
-  context: WarningSink,
-  keep: string | undefined,
-  work: (stores: KeptStores | undefined) => Promise<T>,
-): Promise<T> {
-  if (keep === undefined) return work(undefined);
-  const dir = path.resolve(keep);
-  // The check writes, which folders of others are spared.
-  if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    checkFolder("--keep", keep);
-  }
-  const stores = new KeptStores(dir);
-  try {
-    warnOfLeftovers(context, dir);
-    return await work(stores);
-  } finally {
-    context.warn(stores.close());
-  }
-}

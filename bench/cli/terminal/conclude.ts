@@ -1,4 +1,4 @@
-// The common end of measuring verbs: prints the result, writes the report, returns the exit code.
+// Prints the result of a measuring command, and returns its exit code.
 
 import { computedTables, measuredOf } from "../../../reports/analysis/computed.ts";
 import { coresLines, isTooShort } from "../../../reports/analysis/cores.ts";
@@ -39,11 +39,7 @@ import { claimsExit, claimsTable } from "./claims-text.ts";
 import { histogramText } from "./histogram-text.ts";
 import { statsLine } from "./stats-line.ts";
 
-interface Conclusion {
-  readonly result: Result;
-  /** The error that ended the run early, except for an interrupt. */
-  readonly failure: unknown;
-  readonly interrupted: boolean;
+interface PrintOptions {
   /** Whether every requested engine is optional and not installed. */
   readonly isAllAbsent: boolean;
   readonly json: boolean;
@@ -51,39 +47,7 @@ interface Conclusion {
   readonly histogram?: boolean;
   /** Lines of advice below the table; the default is none. */
   readonly advice?: readonly string[];
-  /** Folder for the report; undefined for none. */
-  readonly out: string | undefined;
 }
-
-export async function conclude(context: CliContext, conclusion: Conclusion): Promise<Exit> {
-  const { result, failure, interrupted, out } = conclusion;
-  if (conclusion.json) context.out(`${JSON.stringify(result)}\n`);
-  else if (result.rows.length > 0) {
-    context.out(`${resultTable(result)}\n`);
-    for (const line of conclusion.advice ?? []) context.out(`${line}\n`);
-    if (conclusion.histogram === true) context.out(histogramText(result));
-  }
-  if (out !== undefined) {
-    // The report is written last, so that the result is printed even if the disk is full.
-    try {
-      const { saveReport } = await import("../../run/save-report.ts");
-      const html = await saveReport(out, result);
-      if (conclusion.json) context.warn(`report: ${html}`);
-      else context.out(`report: ${html}\n`);
-    } catch (error) {
-      if (failure === undefined) throw error;
-      context.warn(failureOf(error).line);
-    }
-  }
-  const nothing = result.rows.length === 0 && failure === undefined && !interrupted;
-  if (nothing && !conclusion.isAllAbsent) {
-    context.warn("nothing was run: there is no row, and so no answer");
-    return Exit.cannotTell;
-  }
-  return exitOf(context, result, failure, interrupted);
-}
-
-interface PrintOptions extends Pick<Conclusion, "isAllAbsent" | "json" | "histogram" | "advice"> {}
 
 /** Prints a result as tables or as JSON, and returns the exit code of its claims. */
 export function printResult(

@@ -9,7 +9,7 @@ import { Agents } from "../../../bench/agents/agents.ts";
 import type { ClusterPlace } from "../../../bench/agents/protocol.ts";
 import { credentialsOf, identityOf } from "../../../bench/cli/flags/cluster-connection.ts";
 import { CENTRE } from "../../../bench/measure/centres.ts";
-import type { Progress } from "../../../bench/measure/loop.ts";
+import type { Progress } from "../../../bench/measure/progress.ts";
 import type { SharedWorkload } from "../../../bench/measure/shared-workload.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Exit } from "../../../bench/system/usage.ts";

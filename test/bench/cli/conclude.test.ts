@@ -2,16 +2,22 @@
 
 import { expect, test } from "vitest";
 import type { CliContext } from "../../../bench/cli/context.ts";
-import { conclude } from "../../../bench/cli/terminal/conclude.ts";
+import { printResult } from "../../../bench/cli/terminal/conclude.ts";
 import { Exit } from "../../../bench/system/usage.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
-async function textOf(rows: readonly Row[]): Promise<string> {
+function textOf(rows: readonly Row[]): string {
   let text = "";
   const context = { out: (more: string) => void (text += more) } as CliContext;
-  const whole = { failure: undefined, interrupted: false, isAllAbsent: false, json: false };
-  const exit = await conclude(context, { ...whole, result: makeResult(rows), out: undefined });
+  const outcome = {
+    result: makeResult(rows),
+    details: {},
+    isInterrupted: false,
+    failures: [],
+    canResume: false,
+  };
+  const exit = printResult(context, outcome, { json: false, isAllAbsent: false });
   expect(exit).toBe(Exit.ok);
   return text;
 }
@@ -20,30 +26,30 @@ function runs(cores: number, opsPerSec: number, elapsedNs: number): Row[] {
   return [1, 2, 3].map((run) => makeRow({ opsPerSec, run, over: { cores, elapsedNs } }));
 }
 
-test("a run from several cores that was too short is marked", async () => {
-  const text = await textOf([...runs(1, 100, 2e9), ...runs(2, 50, 1e8)]);
+test("a run from several cores that was too short is marked", () => {
+  const text = textOf([...runs(1, 100, 2e9), ...runs(2, 50, 1e8)]);
   expect(text).toMatch(/hashlog +3 +100 /);
   expect(text).toMatch(/hashlog +3 \(too short\) +50/);
 });
 
-test("a read that failed has not missed its key", async () => {
+test("a read that failed has not missed its key", () => {
   const returns = { OK: 440, ERROR: 550, NOT_FOUND: 10 };
   const perOperation = [{ operation: "READ", count: 1000, returns }];
   const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
-  const text = await textOf([makeRow({ over: { perOperation, errors: 550, faults } })]);
+  const text = textOf([makeRow({ over: { perOperation, errors: 550, faults } })]);
   expect(text).toContain("keys found: 97.8 %");
 });
 
-test("below the tables stands what more cores bring", async () => {
-  const text = await textOf([...runs(1, 100, 2e9), ...runs(2, 190, 2e9)]);
+test("below the tables stands what more cores bring", () => {
+  const text = textOf([...runs(1, 100, 2e9), ...runs(2, 190, 2e9)]);
   expect(text).toContain("\nhashlog workloada: 2 cores did 1.90 times as much as one (95 %");
 });
 
-test("the table has both rates, and says which values are unusable", async () => {
+test("the table has both rates, and says which values are unusable", () => {
   const stats = { writeAmplification: 2, compactionDebtBytes: 1e12 };
   const over = { settled: { ms: 1, opsPerSec: 40 }, stats };
-  const text = await textOf([makeRow({ opsPerSec: 900, over })]);
+  const text = textOf([makeRow({ opsPerSec: 900, over })]);
   expect(text).toMatch(/ops\/s +range +with compaction +p50.*\nhashlog +1 +900 +40\.0 /);
   expect(text).toContain("\n  unusable: compactions were behind (affects writeAmplification)\n");
-  expect(await textOf([makeRow()])).not.toMatch(/with compaction|unusable/);
+  expect(textOf([makeRow()])).not.toMatch(/with compaction|unusable/);
 });

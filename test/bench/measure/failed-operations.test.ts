@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from "vitest";
 import { mergeGenerators } from "../../../bench/agents/merge-generators.ts";
-import type { Progress } from "../../../bench/measure/loop.ts";
 import type { Offer } from "../../../bench/measure/offer.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
+import type { Progress } from "../../../bench/measure/progress.ts";
 import { availabilityOf, makeRow } from "../../../bench/measure/result.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { operationsHistogram } from "../../../reports/analysis/latencies.ts";
