@@ -13,7 +13,6 @@ import { warnOfCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { checkReportFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
 import {
   type Answered,
   createDocument,
@@ -39,7 +38,7 @@ import {
   listQuestions,
   type Question,
 } from "./questions.ts";
-import { clearServers, reachServers } from "./servers.ts";
+import { clearServers, nameServers, reachServers } from "./servers.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
 import { planFirstRound, type TrialSettings } from "./trials.ts";
 import {
@@ -154,9 +153,7 @@ async function prepareQuestions(questions: readonly Question[], shared: Shared) 
     const local = await findInstalled(session, question.engines, question);
     const servers = session.isDryRun ? [] : question.servers;
     const served = await reachServers(session, { ...question, servers }, started);
-    const unreached = session.isDryRun
-      ? question.servers.map(({ store }) => withoutPasswords(store!))
-      : [];
+    const unreached = session.isDryRun ? await nameServers(question) : [];
     const engines = [...local.found, ...served.found];
     const skipped = [...local.skipped, ...served.skipped];
     for (const each of skipped) allSkipped.set(each.engine, each);

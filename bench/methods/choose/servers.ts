@@ -2,7 +2,7 @@
 // and are removed at the end.
 
 import type { Durability } from "../../../engines/engine.ts";
-import type { StartedServers } from "../../run/started-servers.ts";
+import { isStarted, type StartedServers } from "../../run/started-servers.ts";
 import {
   clearAdvice,
   connectOnce,
@@ -11,6 +11,7 @@ import {
   writesAt,
 } from "../../run/store-address.ts";
 import { clearSpace, newSpace } from "../../stores/served/served-store.ts";
+import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import { withoutPasswords } from "../../system/without-passwords.ts";
 import type { Installed } from "./installed.ts";
@@ -53,6 +54,13 @@ export async function reachServers(
     }
   }
   return { found, skipped };
+}
+
+/** Names the servers for a dry run, without contacting them. Rejects if an address is malformed. */
+export async function nameServers({ servers }: AskedServers): Promise<string[]> {
+  const addresses = servers.map(({ store = "" }) => store);
+  for (const address of addresses) if (!isStarted(address)) await parseStoreAddress(address);
+  return addresses.map((address) => withoutPasswords(address));
 }
 
 /** Removes the records of databases. */

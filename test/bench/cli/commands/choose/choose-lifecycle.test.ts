@@ -31,6 +31,12 @@ test("a dry run of choose starts no server, runs no trial and leaves nothing", a
   expect([start.mock.calls, fake.trials, fs.readdirSync(dir)]).toEqual([[], [], []]);
 });
 
+test("a dry run refuses a malformed address", async () => {
+  const args = ["--engines", "lsm", "--store", "nonsense", "--dir", newDir(), "--dry-run"];
+  const { exit, err } = await cliWith(createFakeExecutor(), "choose", ...SMALL, ...args);
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("STORE_ADDRESS") });
+});
+
 test("a dry run of start names its work, and leaves nothing", async () => {
   const [dir, fake] = [newDir(), createFakeExecutor()];
   const args = ["start", "--engines", "lsm,memory", "--out", path.join(dir, "out"), "--dry-run"];
