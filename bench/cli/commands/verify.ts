@@ -9,12 +9,12 @@ import {
 } from "../../../engines/verify/verify-folder.ts";
 import type { VerifyDocument } from "../../../reports/model/verify.ts";
 import { formatBytes, formatCount } from "../../../reports/text/format.ts";
+import { markOf } from "../../stores/cluster-folder.ts";
 import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
 import { checkReadable } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { ProgressDisplay } from "../terminal/progress-display.ts";
-import { markOf } from "./cluster/folder.ts";
 import { clusterProblems, isClusterFolder, storesWithin } from "./cluster/problems.ts";
 
 const EXAMPLE = `

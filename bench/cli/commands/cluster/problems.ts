@@ -7,6 +7,7 @@ import { decodeRing } from "../../../../cluster/ring/ring.ts";
 import { MARK_NAME } from "../../../../engines/storage/folder.ts";
 import { MANIFEST_NAME } from "../../../../engines/storage/manifest.ts";
 import type { FolderProblem } from "../../../../engines/verify/verify-folder.ts";
+import { markOf } from "../../../stores/cluster-folder.ts";
 import { parseClusterMark, RING_NAME } from "../../../stores/cluster-mark.ts";
 import {
   isCluster,
@@ -16,7 +17,6 @@ import {
   readSettings,
   SETTINGS_NAME,
 } from "../../../stores/process-cluster.ts";
-import { markOf } from "./folder.ts";
 
 /** Names of all store folders within the folder of a cluster; one may have lost its mark. */
 export function storesWithin(dir: string): string[] {

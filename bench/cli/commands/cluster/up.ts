@@ -13,6 +13,7 @@ import { shellWord } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
 import { parseBytes, parseCentres, parseCount, parseTimeIn } from "../../../spec/numbers.ts";
+import { isEmpty } from "../../../stores/cluster-folder.ts";
 import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
 import {
   checkPorts,
@@ -36,7 +37,6 @@ import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { isEmpty } from "./folder.ts";
 
 const EXAMPLE = `
 Examples:

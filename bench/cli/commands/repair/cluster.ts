@@ -17,6 +17,7 @@ import path from "node:path";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import type { RepairedStore } from "../../../../engines/verify/repair-store.ts";
 import type { FolderNote, FolderProblem } from "../../../../engines/verify/verify-folder.ts";
+import { markOf } from "../../../stores/cluster-folder.ts";
 import { parseClusterMark } from "../../../stores/cluster-mark.ts";
 import {
   NODE_LIST_NAME,
@@ -25,7 +26,6 @@ import {
   SETTINGS_NAME,
   writeNodes,
 } from "../../../stores/process-cluster.ts";
-import { markOf } from "../cluster/folder.ts";
 import { clusterProblems, ownershipsIn } from "../cluster/problems.ts";
 
 const STORE_FILE = /^(?:ENGINE|MANIFEST|\d{6,10}\.(?:log|snap|sst))$/;

@@ -16,6 +16,7 @@ import { isStarted, StartedServers } from "../../../run/started-servers.ts";
 import { clearAdvice, openStore, storeIn } from "../../../run/store-address.ts";
 import { checkEngineFile, warnOfCores } from "../../../spec/engine-list.ts";
 import type { PartSettings } from "../../../spec/table.ts";
+import { checkClusterFolder } from "../../../stores/cluster-folder.ts";
 import { loadMeasured } from "../../../stores/measured-engine.ts";
 import { LOCAL_STORES } from "../../../stores/served/start-local.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
@@ -28,7 +29,6 @@ import { WITH_CODE } from "../../flags/repeatable.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/setting-flags.ts";
 import { allowLimits, limitCommand } from "../../memory-limits.ts";
-import { checkClusterFolder } from "../cluster/folder.ts";
 import {
   type AskedRun,
   addSettings,

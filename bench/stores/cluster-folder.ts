@@ -2,15 +2,11 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { MARK_NAME, readIdentity } from "../../../../engines/storage/folder.ts";
-import { shellWord } from "../../../../reports/text/format.ts";
-import {
-  clusterFlagsText,
-  type MarkedCluster,
-  parseClusterMark,
-} from "../../../stores/cluster-mark.ts";
-import { type MeasuredCluster, totalOf } from "../../../stores/measured-cluster.ts";
-import { UsageError } from "../../../system/usage.ts";
+import { MARK_NAME, readIdentity } from "../../engines/storage/folder.ts";
+import { shellWord } from "../../reports/text/format.ts";
+import { UsageError } from "../system/usage.ts";
+import { clusterFlagsText, type MarkedCluster, parseClusterMark } from "./cluster-mark.ts";
+import { type MeasuredCluster, totalOf } from "./measured-cluster.ts";
 
 /** Undefined for a new folder or a damaged mark; opening the store reports the details. */
 export function markOf(dir: string): string | undefined {
