@@ -42,6 +42,7 @@ export interface Benchmark<Details> {
 }
 
 export interface PlanDescription {
+  /** 0 if the speed is unknown: the remaining time then follows from the progress alone. */
   readonly estimatedMs: number;
   /** The number of measured runs; absent if it depends on their results. */
   readonly runs?: number | undefined;

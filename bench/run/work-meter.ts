@@ -46,6 +46,8 @@ export class WorkMeter {
   readonly #clock: Clock;
   readonly #virtualAtOnce: number;
   #remaining: RemainingTime | undefined;
+  /** Whether the plan has estimated the time. Otherwise only the ratios of its work count. */
+  #isEstimated = false;
   readonly #done: Work = { load: 0, measure: 0 };
   /** The real time of the work that is done. */
   readonly #spent: Work = { load: 0, measure: 0 };
@@ -71,7 +73,9 @@ export class WorkMeter {
     this.#remaining = remaining;
     this.#laterMs = totalMs;
     this.#chargedNs = this.#clock.now();
-    if (totalMs > 0) remaining.update(totalMs);
+    this.#isEstimated = totalMs > 0;
+    if (this.#isEstimated) remaining.update(totalMs);
+    else remaining.updateShare(0);
   }
 
   setScheduled({ pending, round, laterRounds, isNew }: ScheduledWork): void {
@@ -166,6 +170,10 @@ export class WorkMeter {
     this.#chargeTime();
     const knownMs = sum(this.#done) + sum(this.#scheduled);
     if (knownMs + this.#laterMs === 0) return;
+    if (!this.#isEstimated) {
+      this.#remaining?.updateShare(sum(this.#done) / knownMs);
+      return;
+    }
     let remainingMs = knownMs === 0 ? this.#laterMs : 0;
     for (const kind of KINDS) {
       const [doneMs, scheduledMs] = [this.#done[kind], this.#scheduled[kind]];
