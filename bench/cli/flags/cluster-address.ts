@@ -1,6 +1,7 @@
 // `--cluster`: the addresses of a running cluster. Only commands that connect to one load gRPC.
 
 import type { Command } from "commander";
+import { declareAddressFields } from "../../spec/address-fields.ts";
 import { NODE_ADDRESS } from "../../stores/node-address.ts";
 import { UsageError } from "../../system/usage.ts";
 
@@ -10,18 +11,10 @@ export interface AddressFlags {
 }
 
 export const CLUSTER_VARIABLE = "RINGBENCH_CLUSTER";
-/** An environment variable, since other users of a machine can see the arguments of a process. */
-export const TOKEN_VARIABLE = "RINGBENCH_TOKEN";
 
-/** @param standsFor describes the default in the help. */
-export function addClusterAddress(command: Command, standsFor = CLUSTER_VARIABLE): Command {
-  const what = `addresses of running nodes, optionally as NAME@HOST:PORT (default: ${standsFor})`;
-  return command
-    .option("--cluster <host:port,...>", what)
-    .option(
-      "--tls <ca,cert,key>",
-      `PEM files, as \`certs client\` makes them; a token: ${TOKEN_VARIABLE}`,
-    );
+export function addClusterAddress(command: Command): Command {
+  for (const { flag, text } of declareAddressFields(CLUSTER_VARIABLE)) command.option(flag, text);
+  return command;
 }
 
 /** Returns at least one address. @throws UsageError */

@@ -7,11 +7,12 @@ import {
   type ConnectOptions,
   connect,
 } from "../../../cluster/transport/grpc/connect.ts";
+import { TOKEN_VARIABLE } from "../../spec/address-fields.ts";
 import { realWorld } from "../../stores/real-runtime.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
-import { type AddressFlags, addressesOf, TOKEN_VARIABLE } from "./cluster-address.ts";
+import { type AddressFlags, addressesOf } from "./cluster-address.ts";
 
 /** @throws UsageError */
 export function credentialsOf({ tls }: AddressFlags) {

@@ -1,51 +1,39 @@
 // `ringbench ycsb load|run`: replaces YCSB's client, with the same flags, files and output.
 
-import path from "node:path";
 import { Command } from "commander";
-import type { Durability } from "../../../../engines/engine.ts";
-import { EngineError } from "../../../../engines/errors.ts";
 import { engineNames } from "../../../../engines/registry.ts";
-import { OperationKind } from "../../../../workloads/workload.ts";
-import type { CoreWorkload } from "../../../../workloads/ycsb/core-workload.ts";
-import { PRESETS } from "../../../../workloads/ycsb/presets.ts";
-import { cannotShare, canShare } from "../../../agents/generators.ts";
-import type { StoreModule } from "../../../measure/store.ts";
-import { Watch } from "../../../measure/watch.ts";
-import { demandsOf, durabilityLimit, sizeLimit } from "../../../plan/engine-limits.ts";
-import { isStarted, StartedServers } from "../../../run/started-servers.ts";
-import { clearAdvice, openStore, storeIn } from "../../../run/store-address.ts";
-import { checkEngineFile, warnOfCores } from "../../../spec/engine-list.ts";
-import type { PartSettings } from "../../../spec/table.ts";
-import { checkClusterFolder } from "../../../stores/cluster-folder.ts";
-import { loadMeasured } from "../../../stores/measured-engine.ts";
-import { LOCAL_STORES } from "../../../stores/served/start-local.ts";
-import { checkDataFolder } from "../../../system/folders.ts";
-import { type Exit, UsageError } from "../../../system/usage.ts";
-import { type KeptStore, keptTarget } from "../../../targets/run-target.ts";
-import type { CliContext } from "../../context.ts";
-import { addClusterAddress, addressesOf } from "../../flags/cluster-address.ts";
-import { addClusterFlags, parseClusters, parseRemoteCluster } from "../../flags/cluster-flags.ts";
-import { WITH_CODE } from "../../flags/repeatable.ts";
-import { saveCommand } from "../../flags/save-command.ts";
-import { collect } from "../../flags/setting-flags.ts";
-import { allowLimits, limitCommand } from "../../memory-limits.ts";
+import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import type { ClientProperties } from "../../../../workloads/ycsb/core-settings.ts";
+import { prepareYcsb, type YcsbOptions } from "../../../methods/ycsb/method.ts";
+import { planYcsb, type YcsbPlan } from "../../../methods/ycsb/plan.ts";
 import {
-  type AskedRun,
-  addSettings,
-  askedRuns,
-  isRunning,
+  ADDRESS_FIELDS,
+  OWN_FIELDS,
   type PhaseName,
-  type StoreFlags,
-  type YcsbFlags,
-} from "./flags.ts";
-import { type OpenedRun, runYcsb } from "./run.ts";
+  RUN_SETTINGS,
+  YCSB_FIELDS,
+} from "../../../methods/ycsb/spec.ts";
+import type { Emit } from "../../../run/events.ts";
+import { failureOf } from "../../../run/failure.ts";
+import { clearAdvice } from "../../../run/store-address.ts";
+import { flagName, WITH_CODE } from "../../../spec/fields.ts";
+import { LOCAL_STORES } from "../../../stores/served/start-local.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { type AddressFlags, addressesOf } from "../../flags/cluster-address.ts";
+import { addFields, readSpec, SAVE } from "../../flags/spec-flags.ts";
+import { explainBinding, explainBindingProperty } from "../../flags/ycsb-names.ts";
+import { limitCommand } from "../../memory-limits.ts";
+import { sayClaims } from "../../terminal/claims-text.ts";
+import { runMeasuringCommand } from "../../terminal/measuring.ts";
+import { checkYcsbFiles, writeYcsbOutput, ycsbStatusLine } from "./files.ts";
 
 export function ycsbVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  const verb = new Command("ycsb").helpCommand(false).addHelpText("after", EXAMPLE);
+  const command = new Command("ycsb").helpCommand(false).addHelpText("after", EXAMPLE);
   for (const phase of ["load", "run"] as const) {
-    verb.addCommand(phaseCommand(phase, context, done));
+    command.addCommand(createPhaseCommand(phase, context, done));
   }
-  return verb;
+  return command;
 }
 
 const EXAMPLE = `
@@ -75,213 +63,103 @@ the command then starts it, and ends it with its records. So ycsb run loads them
 Engines: ${engineNames().join(", ")}, or the path or package of your own.
 -P, -p, -threads, -target, -s and -l are YCSB's. Properties of ours begin with "ringbench.".`;
 
-function phaseCommand(phase: PhaseName, context: CliContext, done: (exit: Exit) => void): Command {
+/** The flags that this file reads itself. */
+interface YcsbFlags extends AddressFlags {
+  readonly db?: string;
+  readonly dir?: string;
+  readonly store?: string;
+  readonly watch?: true;
+  readonly out?: string;
+  readonly json?: true;
+}
+
+function createPhaseCommand(
+  phase: PhaseName,
+  context: CliContext,
+  done: (exit: Exit) => void,
+): Command {
   const description =
     phase === "load" ? "insert the records of a workload" : "run the operations of a workload";
-  const command = new Command(phase)
-    .description(description)
-    .option("--engine <name>", "the engine; or give --store, or --cluster")
-    .option("--dir <dir>", "the folder of its data; it stays")
-    .option("-P <file>", "a property file; repeatable, later ones win", collect, [])
-    .option("-p <name=value>", "a property; repeatable, wins over files", collect, [])
-    .option("--preset <name>", `one of our own: ${PRESETS[0]!.name} to ${PRESETS.at(-1)!.name}`)
-    .option("--threads <n>", "logical clients (YCSB: -threads)")
-    .option("--target <ops>", "operations a second over all clients (YCSB: -target)")
-    .option("-s", "a status line on standard error every status.interval")
-    .option("-l <label>", "goes in front of status lines")
-    .option("--db <class>", "YCSB's binding: refused, use --store or --engine")
-    .option("--load", "YCSB's flag for the load phase: only with ycsb load")
-    .option("-t", "YCSB's flag for the transaction phase: only with ycsb run")
-    .option("--watch", "print engine metrics every second on standard error")
-    .option("--save <file>", "save the command as an experiment file")
-    .option(...WITH_CODE)
+  const command = addFields(new Command(phase).description(description), OWN_FIELDS)
+    .option(...SAVE)
+    .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--out <dir>", "write a report there")
     .option("--json", "the result as one JSON document on standard output instead of the text");
-  addSettings(phase, command);
-  return addClusterFlags(addClusterAddress(command, "an engine"))
+  const { all } = YCSB_FIELDS[phase];
+  addFields(command, [...RUN_SETTINGS[phase].all, ...ADDRESS_FIELDS]);
+  // The settings of clusters are left, and come last in the help.
+  const added = new Set(command.options.map((option) => option.name()));
+  const rest = all.filter((field) => !added.has(flagName(field)));
+  return addFields(command, rest)
     .addHelpText("after", EXAMPLE)
-    .action(async (flags: YcsbFlags, command: Command) => {
-      done(await measure(context, phase, flags, command));
-      if (phase === "load" && flags.store !== undefined) {
-        const { store } = flags;
-        const left = isStarted(store)
+    .action(async (flags: YcsbFlags) => {
+      const { db, dir, store } = flags;
+      if (db !== undefined) throw new UsageError(`-db is refused; ${explainBinding(db)}`);
+      const plan = planYcsb(phase, readSpec(command, all), explainBindingProperty);
+      checkYcsbFiles(plan.runs[0].resolved.client);
+      const exit = plan.startsServer ? undefined : await limitCommand(plan.memoryBytes, dir);
+      done(exit ?? (await measure(context, plan, flags, command)));
+      if (phase !== "load" || store === undefined) return;
+      context.warn(
+        plan.startsServer
           ? `${store} has ended, with its records: ycsb run --store ${store} loads its own`
-          : `the records stay for ycsb run; ${clearAdvice(context, store)}`;
-        context.warn(left);
-      }
+          : `the records stay for ycsb run; ${clearAdvice(context, store)}`,
+      );
     });
 }
 
-async function measure(
+function measure(
   context: CliContext,
-  phase: PhaseName,
+  plan: YcsbPlan,
   flags: YcsbFlags,
   command: Command,
 ): Promise<Exit> {
-  const runs = askedRuns(phase, flags);
-  const memoryBytes = runs[0]!.part.memory?.[0];
-  const isStarting = flags.store !== undefined && isStarted(flags.store);
-  const exit = isStarting
-    ? await allowLimits([{ memoryBytes }])
-    : await limitCommand(memoryBytes, flags.dir);
-  if (exit !== undefined) return exit;
-  const dataParent = isStarting ? checkDataFolder(context, "--dir", undefined) : "";
-  const started = new StartedServers(context, dataParent, memoryBytes);
-  try {
-    return await measureOn(started, context, { phase, flags, command, runs });
-  } finally {
-    await started.close();
-  }
-}
-
-interface Task {
-  readonly phase: PhaseName;
-  readonly flags: YcsbFlags;
-  readonly command: Command;
-  readonly runs: readonly AskedRun[];
-}
-
-async function measureOn(
-  started: StartedServers,
-  context: CliContext,
-  { phase, flags, command, runs }: Task,
-): Promise<Exit> {
-  const watch = new Watch(context.clock);
-  const opening = warningOnce(context);
-  const filled = new Set<string | undefined>();
-  const open = async ({ flags, ...asked }: AskedRun) => {
-    const { store: named, ...others } = flags;
-    const store = named && (await started.addressOf(named, asked.run.durability));
-    // A database that was started for the runs has no records before the first of them.
-    const isLeft = phase === "run" && (store === named || filled.has(store));
-    filled.add(store);
-    const on = { ...others, ...(store !== undefined && { store }) };
-    return openRun(opening, phase, { ...asked, flags: on }, { watch, isLeft });
-  };
-  const first = await open(runs[0]!);
-  try {
-    if (!isRunning(flags)) {
-      for (const { run, workload } of runs) {
-        checkSupport(first.module, phase, workload, run.durability);
+  const { client } = plan.runs[0].resolved;
+  const isWatching = flags.watch === true;
+  const isJson = flags.json === true;
+  // With -s, standard error is reserved for status lines, unless --watch is given too.
+  const isQuiet = !isWatching && (client.status || context.stderr.isTTY !== true);
+  return runMeasuringCommand(context, command, {
+    out: flags.out,
+    isQuiet,
+    isWatching,
+    prepare: (session) => {
+      const options: YcsbOptions = {
+        program: context.program,
+        connect: async (onPeer) => {
+          const { connectTo } = await import("../../flags/cluster-connection.ts");
+          const connection = await connectTo(context, flags, onPeer);
+          return { connection, addresses: addressesOf(flags) };
+        },
+        status: client.status ? printStatus(client, session.emit) : undefined,
+        ...(isQuiet && { onBegin: (label) => session.warn(`${label} begins`) }),
+      };
+      return prepareYcsb(plan, options, session);
+    },
+    print: ({ result, details, failures }) => {
+      try {
+        writeYcsbOutput(context, result, client, isJson);
+      } catch (error) {
+        // An earlier failure is the cause, and determines the exit code.
+        if (failures.length === 0) throw error;
+        context.warn(failureOf(error).line);
       }
-    }
-    // Warnings follow everything that may fail, since a failure must be a single line.
-    for (const warning of first.resolved.warnings) context.warn(warning);
-    warnOfCores(
-      context,
-      runs.map(({ run }) => run.cores ?? 1),
-    );
-    await saveCommand(context, command);
-    const { dir = process.cwd(), json = false, watch: live = false, out } = flags;
-    const others = runs.slice(1).map((asked) => () => open(asked));
-    const plan = { phase, watch, first, others, dir, json, live, out };
-    return await runYcsb(context, plan, command);
-  } finally {
-    await first.target.close();
-  }
-}
-
-/** Each run opens the store, and would say the same of it. */
-function warningOnce(context: CliContext): CliContext {
-  const told = new Set<string>();
-  const warn = (line: string) => {
-    if (!told.has(line)) context.warn(line);
-    told.add(line);
-  };
-  return { ...context, warn };
-}
-
-/** Opens the store of a run. */
-async function openRun(
-  context: CliContext,
-  phase: PhaseName,
-  { flags, part, resolved, workload, run: asked, factors }: AskedRun,
-  { watch, isLeft }: { readonly watch: Watch; readonly isLeft: boolean },
-): Promise<OpenedRun> {
-  const store = await ycsbStore(isLeft, flags, part, workload, context);
-  const { module, place } = store;
-  if (asked.cores !== undefined && place === undefined && !canShare(module)) {
-    throw cannotShare(flags.engine!);
-  }
-  // A running cluster or store has its own durability.
-  const durability = place === undefined ? asked.durability : module.supports.durability[0]!;
-  checkSupport(module, phase, workload, durability);
-  const run = { ...asked, durability, engine: flags.engine ?? module.name };
-  const target = keptTarget(store, {
-    ...{ run, clock: context.clock, timer: context.timer, watch, tls: flags.tls },
-    ...{ dir: path.resolve(flags.dir ?? "."), isLeft },
+      for (const line of details.findings) context.warn(line);
+      return sayClaims(context, result, isJson);
+    },
   });
-  await target.open(durability);
-  return { module, target, run, factors, workload, resolved };
 }
 
-/** Throws ENGINE_UNSUPPORTED. */
-function checkSupport(
-  { name, supports }: StoreModule,
-  phase: PhaseName,
-  workload: CoreWorkload,
-  durability: Durability,
-): void {
-  const { name: by, kinds } = workload;
-  const refuse = (reason: string): never => {
-    throw new EngineError("ENGINE_UNSUPPORTED", `engine ${name}${reason}`);
+function printStatus(
+  { statusIntervalSec, label }: ClientProperties,
+  emit: Emit,
+): YcsbOptions["status"] {
+  return {
+    intervalNs: statusIntervalSec * 1e9,
+    print: (progress, operations) => {
+      // YCSB counts operations whatever becomes of them (its ClientThread).
+      const all = { ...progress, opsPerSec: progress.answeredPerSec };
+      emit({ type: "info", message: ycsbStatusLine(label, wallClockMs(), all, operations) });
+    },
   };
-  if (phase === "run" && !supports.scan && kinds.includes(OperationKind.scan)) {
-    const cure = "choose an engine that scans, or a workload that does not";
-    refuse(` has no scan, and ${by} scans; ${cure}`);
-  }
-  const limit =
-    sizeLimit(supports, demandsOf({ name: by }, workload))?.reason ??
-    durabilityLimit(durability, supports);
-  if (limit !== undefined) refuse(`: ${limit}`);
-}
-
-// The store of a phase: an engine, a cluster in this process, or a running cluster or database
-
-/** Throws UsageError, EngineError, StoreError and ClusterError. */
-async function ycsbStore(
-  isLeft: boolean,
-  flags: StoreFlags,
-  part: PartSettings,
-  workload: CoreWorkload,
-  context: CliContext,
-): Promise<KeptStore> {
-  const { store } = flags;
-  if (store !== undefined) return openStore(context, { ...storeIn(part), store }, isLeft, workload);
-  if (flags.cluster !== undefined) return remoteStore(flags, context);
-  return { module: await localStore(isLeft, flags, part.durability[0]!, context) };
-}
-
-/** An engine, or a cluster in this process. */
-async function localStore(
-  isLeft: boolean,
-  flags: StoreFlags,
-  durability: Durability,
-  context: CliContext,
-): Promise<StoreModule> {
-  checkEngineFile(flags.engine!);
-  const clusters = parseClusters(flags, durability);
-  if (clusters.length > 1) throw new UsageError("a run has one level, or one R and W");
-  const [cluster] = clusters;
-  const engine = await loadMeasured(flags.engine!);
-  checkClusterFolder({
-    ...{ dir: flags.dir ?? ".", asked: flags.engine!, engine: engine.name, cluster },
-    program: context.program,
-    mustExist: isLeft,
-  });
-  if (cluster === undefined) return engine;
-  const { clusterModule } = await import("../../../stores/in-process-cluster.ts");
-  return clusterModule(engine, cluster, context.timer);
-}
-
-/** A running cluster. */
-async function remoteStore(flags: StoreFlags, context: CliContext): Promise<KeptStore> {
-  const { PeerEvents, remoteClusterModule } = await import("../../../stores/remote-cluster.ts");
-  const { connectTo } = await import("../../flags/cluster-connection.ts");
-  const peers = new PeerEvents();
-  const connection = await connectTo(context, flags, peers.onPeer);
-  const [keyspace] = connection.keyspaces;
-  const cluster = parseRemoteCluster(flags, keyspace!, connection.nodes);
-  const module = remoteClusterModule([connection], keyspace!, cluster, peers);
-  return { module, place: { addresses: addressesOf(flags), cluster } };
 }

@@ -1,25 +1,55 @@
-// The output of `ycsb` in YCSB's own formats: figures, histogram files and status lines.
+// The output of `ycsb` in YCSB's own formats: measurements, histogram files and status lines.
 
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { ycsbJsonArray, ycsbMeasurements, ycsbText } from "../../../../reports/files/ycsb-text.ts";
 import { decodeBase64 } from "../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../reports/hdr/histogram.ts";
 import { formatLogHeader, formatLogInterval } from "../../../../reports/hdr/interval-log.ts";
-import type { Interval, Row } from "../../../../reports/model/result.ts";
+import type { Interval, Result, Row } from "../../../../reports/model/result.ts";
 import type { ClientProperties } from "../../../../workloads/ycsb/core-settings.ts";
 import type { Progress } from "../../../measure/progress.ts";
 import type { OperationStatus } from "../../../measure/series.ts";
+import { checkOutputFile } from "../../../system/folders.ts";
+import type { CliContext } from "../../context.ts";
 
-/** Names what tells a run from others as YCSB's text would, which has no such lines. */
-export function factorLines({ factors = {} }: Row): string {
+/** Throws UsageError if a file that the properties name cannot be written. */
+export function checkYcsbFiles(client: ClientProperties): void {
+  checkOutputFile("exportfile", client.exportFile);
+  if (client.histogramFileOutput) {
+    // The path is a prefix that is followed by the name of an operation.
+    checkOutputFile("hdrhistogram.output.path", `${client.histogramOutputPath}READ.hdr`);
+  }
+}
+
+/** Prints the result, and writes the files that the properties name. */
+export function writeYcsbOutput(
+  { out }: CliContext,
+  result: Result,
+  client: ClientProperties,
+  isJson: boolean,
+): void {
+  const text = result.rows
+    .map((row) => formatFactors(row) + formatMeasurements(row, client))
+    .join("");
+  if (isJson) out(`${JSON.stringify(result)}\n`);
+  else if (client.exportFile === undefined) out(text);
+  const [first] = result.rows;
+  // An interrupt before the first run must not replace the files of an earlier one.
+  if (first === undefined) return;
+  if (client.exportFile !== undefined) saveFile(client.exportFile, text);
+  if (client.histogramFileOutput) writeYcsbHistograms(first, client, Date.parse(result.startedAt));
+}
+
+/** Names the settings that distinguish a run, in the style of YCSB, which has no such lines. */
+function formatFactors({ factors = {} }: Row): string {
   const lines = Object.entries(factors).map(([name, value]) => {
     return `[OVERALL], ${name[0]!.toUpperCase()}${name.slice(1)}, ${value}\n`;
   });
   return lines.join("");
 }
 
-/** The figures of a run in the format of the selected exporter. */
-export function ycsbFigures(row: Row, client: ClientProperties): string {
+/** The measurements of a run in the format of the selected exporter. */
+function formatMeasurements(row: Row, client: ClientProperties): string {
   const options = { percentiles: client.percentiles, interval: client.measurementInterval };
   switch (client.exporter) {
     case "text":
@@ -85,7 +115,7 @@ function inMicroseconds(histogram: Histogram): Histogram {
   return scaled;
 }
 
-// YCSB's status line shows the figures since the previous one, in microseconds
+// YCSB's status line shows the metrics since the previous one, in microseconds
 
 const PERCENTILES = [50, 90, 99, 99.9, 99.99] as const;
 

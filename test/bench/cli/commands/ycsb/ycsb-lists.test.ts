@@ -36,6 +36,13 @@ test("a run for each combination, each on the store as a command of its own find
   expect(replacing).toEqual([false, true, true, true]);
 });
 
+test("the list that is given first changes most slowly", async () => {
+  const lists = ["--cache", "8MiB,16MiB", "-threads", "1,4"];
+  const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, ...lists, "--json");
+  const { rows } = resultSchema.parse(JSON.parse(ran.out));
+  expect(rows.map(({ concurrency }) => concurrency)).toEqual([1, 4, 1, 4]);
+});
+
 test("YCSB's text names what differs before the figures of each run", async () => {
   const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, "--think-time", "0ms,1ms");
   expect(ran, ran.err).toMatchObject({ exit: 0 });

@@ -1,0 +1,149 @@
+// The method of `ycsb load` and `ycsb run`: measures one phase of YCSB on a store that stays.
+
+import assert from "node:assert";
+import type { Row } from "../../../reports/model/result.ts";
+import { type CompressionFigures, measureCompression } from "../../../workloads/compression.ts";
+import { wishesOf } from "../../measure/wishes.ts";
+import type { EngineRun } from "../../plan/engine-defaults.ts";
+import { factorsText } from "../../plan/plan-text.ts";
+import type { Benchmark, Session } from "../../run/benchmark.ts";
+import { clusterConfig, compressionConfig, compressionLine, inCommon } from "../../run/config.ts";
+import type { RunObserver } from "../../run/execute-run.ts";
+import { warnOfCores } from "../../spec/engine-list.ts";
+import { checkReportFolder } from "../../system/folders.ts";
+import type { YcsbPlan, YcsbRun } from "./plan.ts";
+import { isServer, type PhaseName, YCSB_FIELDS } from "./spec.ts";
+import { checkSupport, type OpenedRun, type StoreOptions, YcsbStores } from "./stores.ts";
+import { measureRuns } from "./trials.ts";
+
+export interface YcsbOptions extends StoreOptions, Pick<RunObserver, "status"> {
+  /** Called before the first run, with a label such as `hashlog workloada`. */
+  readonly onBegin?: (label: string) => void;
+}
+
+export interface YcsbDetails {
+  /** One line for each thing in the rows that the user should know. */
+  readonly findings: readonly string[];
+}
+
+/**
+ * Opens the store. An engine runs in this process, so the caller must be within the memory limit
+ * of the plan already; only a server that is started here gets a control group of its own.
+ */
+export async function prepareYcsb(
+  plan: YcsbPlan,
+  options: YcsbOptions,
+  session: Session,
+): Promise<Benchmark<YcsbDetails>> {
+  assert(!session.isDryRun, "ycsb has no dry run, since it opens its store to describe it");
+  const { phase, runs } = plan;
+  checkReportFolder(session.out);
+  if (plan.startsServer) await session.allowMemoryLimits([plan]);
+  const stores = new YcsbStores(plan, options, session);
+  const first = await stores.open(runs[0]);
+  const { module, spec, workload } = first;
+  if (!isServer(spec)) {
+    for (const each of runs) checkSupport(module, phase, each.workload, each.run.durability);
+  }
+  // Warnings follow everything that may fail, since a failure must be a single line.
+  for (const warning of first.resolved.warnings) session.warn(warning);
+  const cores = runs.map(({ run }) => run.cores ?? 1);
+  warnOfCores(session, cores);
+  return {
+    dataParent: spec.dir ?? process.cwd(),
+    spec: YCSB_FIELDS[phase].record(plan.spec, {
+      targets: [first.run.target],
+      replaced: recordProperties(first),
+    }),
+    engines: runs.map((each) => describeEngine(each, first)),
+    withCode: spec.withCode,
+    plan: { runs: runs.map(({ run }) => run), leftOut: [] },
+    // Trying the engine for an estimate would open a second store beside the user's.
+    describe: async () => ({
+      estimatedMs: 0,
+      // A single run is not numbered.
+      runs: runs.length > 1 ? runs.length : undefined,
+      summary: [],
+      details: [],
+    }),
+    async measure(scheduler) {
+      const benchmark = phase === "load" ? "load" : workload.name;
+      const compression = measureCompression(workload);
+      session.warn(compressionLine(compression));
+      options.onBegin?.(`${module.name} ${benchmark}`);
+      const { status } = options;
+      const { rows, opened, failure } = await measureRuns(plan, scheduler, {
+        stores,
+        first,
+        status,
+      });
+      const isShort = failure !== undefined || rows.length < runs.length;
+      return {
+        kind: "ycsb",
+        title: `YCSB ${benchmark}: ${module.name}`,
+        seed: workload.seed,
+        config: describeConfig(phase, opened, compression),
+        skipped: [],
+        rows,
+        partial: isShort || rows.some(({ partial }) => partial),
+        failure,
+        details: { findings: listFindings(first, rows) },
+      };
+    },
+  };
+}
+
+/** The nodes of a cluster in this process share the cache. */
+function describeEngine({ run }: YcsbRun, first: OpenedRun): EngineRun {
+  const nodes = first.module.cluster?.nodes ?? 1;
+  return { ...run, engine: first.run.engine, cacheBytes: Math.floor(run.cacheBytes / nodes) };
+}
+
+/** All properties replace the files and fields that they came from. Lists stay as they were. */
+function recordProperties({ resolved, factors }: YcsbRun) {
+  const isList = { threadcount: "clients" in factors, target: "rate" in factors };
+  const properties = Object.entries(resolved.inForce).filter(([name]) => {
+    return !isList[name as keyof typeof isList];
+  });
+  return {
+    p: properties.map((each) => each.join("=")),
+    P: undefined,
+    l: undefined,
+    dir: undefined,
+    ...(!isList.threadcount && { threads: undefined }),
+    ...(!isList.target && { target: undefined }),
+  };
+}
+
+function describeConfig(
+  phase: PhaseName,
+  runs: readonly OpenedRun[],
+  compression: CompressionFigures,
+): Record<string, unknown> {
+  return {
+    phase,
+    ...inCommon(runs.map(({ run: { durability, cacheBytes } }) => ({ durability, cacheBytes }))),
+    properties: inCommon(runs.map(({ resolved }) => resolved.inForce)),
+    ...clusterConfig([runs[0]!.module]),
+    compression: compressionConfig(compression),
+  };
+}
+
+function listFindings({ module, run, workload }: OpenedRun, rows: readonly Row[]): string[] {
+  const findings: string[] = [];
+  const operations = rows.flatMap(({ perOperation }) => perOperation);
+  const missing = operations.reduce((sum, { returns }) => sum + (returns.NOT_FOUND ?? 0), 0);
+  if (missing > 0) {
+    const isExpiring = wishesOf(workload).expireSeconds > 0;
+    const why = isExpiring ? "those expire" : "was it loaded with the same properties?";
+    findings.push(`${missing} operations found no record: ${why}`);
+  }
+  // The first notes of a row describe the store and the workload, whatever was measured.
+  const planned = [module, run].flatMap(({ notes = [] }) => notes);
+  for (const { loop, notes, factors = {} } of rows) {
+    const which = ["invalid", factorsText(factors)].filter((text) => text !== "").join(", ");
+    if (loop.kind === "open" && loop.invalid) findings.push(`${which}: ${loop.invalidReason}`);
+    for (const note of notes.slice(planned.length)) findings.push(`${module.name}: ${note}`);
+  }
+  return findings;
+}

@@ -1,0 +1,99 @@
+// Merges YCSB's properties from a preset, files, `-p` and the fields that set one. Later ones win.
+
+import fs from "node:fs";
+import path from "node:path";
+import { WorkloadError } from "../../../workloads/errors.ts";
+import { mergeProperties } from "../../../workloads/properties.ts";
+import {
+  type ResolvedProperties,
+  resolveProperties,
+} from "../../../workloads/ycsb/core-settings.ts";
+import { findPreset, PRESETS, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { readInput } from "../../system/input-file.ts";
+import { UsageError } from "../../system/usage.ts";
+import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";
+
+/** Returns advice that replaces the message about an unknown property, if there is any. */
+export type ExplainProperty = (property: string) => string | undefined;
+
+/** Returns the text of the preset, followed by those of the files. Throws UsageError. */
+export function readPropertyTexts({ preset, P: files }: YcsbSpec): string[] {
+  const lines = preset === undefined ? [] : presetOverrides(findPreset(preset));
+  return [lines.join("\n"), ...files.map(readPropertyFile)];
+}
+
+/** Throws UsageError. @param texts as `readPropertyTexts` returns them */
+export function resolveSpecProperties(
+  spec: YcsbSpec,
+  texts: readonly string[],
+  explain: ExplainProperty,
+): ResolvedProperties {
+  const overrides = [...spec.p];
+  if (spec.threads !== undefined) overrides.push(`threadcount=${spec.threads}`);
+  if (spec.target !== undefined) overrides.push(`target=${spec.target}`);
+  if (spec.compressionRatio !== undefined) {
+    overrides.push(`ringbench.compressionratio=${readCompressionRatio(spec)}`);
+  }
+  if (spec.s) overrides.push("status=true");
+  if (spec.l !== undefined) overrides.push(`label=${spec.l}`);
+  try {
+    return resolveProperties(texts, overrides);
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    throw new UsageError(
+      formatMistakes(error, { files: ["", ...spec.P], texts, overrides }, explain),
+    );
+  }
+}
+
+/** Throws UsageError. */
+function readCompressionRatio({ compressionRatio }: YcsbSpec): number {
+  const fixed = { workload: { name: "ycsb" } };
+  const { workload } = RUN_SETTINGS.load.readSettings({ compressionRatio }, fixed);
+  return workload[0]!.compressionRatio![0]!;
+}
+
+/** The origins of properties. `files` has the name of each text, which is empty for a preset. */
+type Sources = Readonly<Record<"files" | "texts" | "overrides", readonly string[]>>;
+
+/** Combines all mistakes in properties, each with the name of its file. */
+function formatMistakes(
+  { all }: WorkloadError,
+  { files, texts, overrides }: Sources,
+  explain: ExplainProperty,
+): string {
+  const inTexts = texts.map((text) => mergeProperties([text]));
+  const overridden = mergeProperties([], overrides);
+  const byFile = Map.groupBy(all, ({ property = "" }) => {
+    if (overridden.has(property)) return "";
+    return files[inTexts.findLastIndex((each) => each.has(property))] ?? "";
+  });
+  const format = ({ code, property = "", message }: WorkloadError) => {
+    return code === "WORKLOAD_PROPERTY_UNKNOWN" ? (explain(property) ?? message) : message;
+  };
+  // Mistakes on the command line have no file name and come first.
+  const sorted = [...byFile].toSorted(([a], [b]) => Number(a !== "") - Number(b !== ""));
+  const parts = sorted.map(([file, errors]) => {
+    return (file === "" ? "" : `${file}: `) + [...new Set(errors.map(format))].join("; ");
+  });
+  return parts.join("; ");
+}
+
+/** Throws UsageError with the name of the file if it is invalid. */
+function readPropertyFile(file: string): string {
+  // A pasted command names a file in YCSB's own folder.
+  const preset = PRESETS.find(({ name }) => name === path.basename(file));
+  if (preset !== undefined && !fs.existsSync(file)) {
+    const fix = `--preset ${preset.name} has YCSB's workload without the file`;
+    throw new UsageError(`cannot read ${file}: there is no such file; ${fix}`);
+  }
+  // Java's property files use latin1, but some are saved as UTF-8.
+  const text = readInput(file, "latin1");
+  try {
+    mergeProperties([text]);
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    throw new UsageError(`${file}: ${error.message}`);
+  }
+  return text;
+}

@@ -1,0 +1,170 @@
+// Opens the store of each run in this process: an engine, a cluster of engines, or the connection
+// to a cluster or a database.
+
+import path from "node:path";
+import type { Connection, ConnectOptions } from "../../../cluster/transport/grpc/connect.ts";
+import type { Durability } from "../../../engines/engine.ts";
+import { EngineError } from "../../../engines/errors.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
+import type { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
+import { cannotShare, canShare } from "../../agents/generators.ts";
+import type { StoreModule } from "../../measure/store.ts";
+import { Watch } from "../../measure/watch.ts";
+import { demandsOf, durabilityLimit, sizeLimit } from "../../plan/engine-limits.ts";
+import { parseClusters, parseRemoteCluster } from "../../plan/parse-clusters.ts";
+import type { Session } from "../../run/benchmark.ts";
+import { StartedServers } from "../../run/started-servers.ts";
+import { openStore, storeIn } from "../../run/store-address.ts";
+import { checkEngineFile } from "../../spec/engine-list.ts";
+import { checkClusterFolder } from "../../stores/cluster-folder.ts";
+import { loadMeasured } from "../../stores/measured-engine.ts";
+import { checkDataFolder } from "../../system/folders.ts";
+import { UsageError } from "../../system/usage.ts";
+import { type KeptStore, keptTarget, type RunTarget } from "../../targets/run-target.ts";
+import type { YcsbPlan, YcsbRun } from "./plan.ts";
+import type { PhaseName, YcsbSpec } from "./spec.ts";
+
+export interface StoreOptions {
+  /** The command by which the user calls this program, for hints. */
+  readonly program: string;
+  /** Connects to the running cluster that the spec names, with the caller's credentials. */
+  connect(
+    onPeer: ConnectOptions["onPeer"],
+  ): Promise<{ readonly connection: Connection; readonly addresses: string[] }>;
+}
+
+/** A run whose store is open. It has the name and the durability that the store reports. */
+export interface OpenedRun extends YcsbRun {
+  readonly module: StoreModule;
+  readonly target: RunTarget;
+}
+
+export class YcsbStores {
+  /** Receives the events of the stores. */
+  readonly watch: Watch;
+  readonly #plan: YcsbPlan;
+  readonly #options: StoreOptions;
+  readonly #session: Session;
+  readonly #servers: StartedServers;
+  /** The addresses of databases that an earlier run has used. */
+  readonly #used = new Set<string | undefined>();
+  readonly #warnings = new Set<string>();
+
+  /** The stores are closed with the session. */
+  constructor(plan: YcsbPlan, options: StoreOptions, session: Session) {
+    this.watch = new Watch(session.clock);
+    this.#plan = plan;
+    this.#options = options;
+    this.#session = session;
+    const dataParent = plan.startsServer ? checkDataFolder(session, "--dir", undefined) : "";
+    this.#servers = new StartedServers(session, dataParent, plan.memoryBytes);
+    session.defer(() => this.#servers.close());
+  }
+
+  /**
+   * Rejects with UsageError, EngineError, StoreError and ClusterError. The store of the previous
+   * run must be closed.
+   */
+  async open(planned: YcsbRun): Promise<OpenedRun> {
+    const { phase, startsServer } = this.#plan;
+    const { clock, timer, emit, defer } = this.#session;
+    const { spec, workload } = planned;
+    const address =
+      spec.store && (await this.#servers.addressOf(spec.store, planned.run.durability));
+    // A database that was started for the runs has no records before the first of them.
+    const isLeft = phase === "run" && (!startsServer || this.#used.has(address));
+    this.#used.add(address);
+    const store = await this.#findStore(planned, address, isLeft);
+    const { module, place } = store;
+    if (planned.run.cores !== undefined && place === undefined && !canShare(module)) {
+      throw cannotShare(spec.engine!);
+    }
+    // A running cluster or database has its own durability.
+    const durability =
+      place === undefined ? planned.run.durability : module.supports.durability[0]!;
+    checkSupport(module, phase, workload, durability);
+    const run = { ...planned.run, durability, engine: spec.engine ?? module.name };
+    const target = keptTarget(store, {
+      run,
+      clock,
+      timer,
+      watch: this.watch,
+      tls: spec.tls,
+      dir: path.resolve(spec.dir ?? "."),
+      isLeft,
+      onOutput: (stream, text) => emit({ type: "output", stream, text }),
+    });
+    await target.open(durability);
+    // A run closes its store itself, but an error or an interrupt may come before it begins.
+    defer(() => target.close());
+    return { ...planned, module, target, run };
+  }
+
+  async #findStore(
+    { spec, part, workload }: YcsbRun,
+    address: string | undefined,
+    isLeft: boolean,
+  ): Promise<KeptStore> {
+    if (address !== undefined) {
+      const context = { ...this.#session, warn: (line: string) => this.#warnOnce(line) };
+      return openStore(context, { ...storeIn(part), store: address }, isLeft, workload);
+    }
+    if (spec.cluster !== undefined) return this.#connectCluster(spec);
+    return { module: await this.#loadLocal(spec, part.durability[0]!, isLeft) };
+  }
+
+  /** Every run opens the store, and would repeat the warnings about it. */
+  #warnOnce(line: string): void {
+    if (!this.#warnings.has(line)) this.#session.warn(line);
+    this.#warnings.add(line);
+  }
+
+  /** Loads an engine, or a cluster of engines in this process. */
+  async #loadLocal(spec: YcsbSpec, durability: Durability, isLeft: boolean): Promise<StoreModule> {
+    checkEngineFile(spec.engine!);
+    const [cluster, another] = parseClusters(spec, durability);
+    if (another !== undefined) throw new UsageError("a run has one level, or one R and W");
+    const engine = await loadMeasured(spec.engine!);
+    checkClusterFolder({
+      dir: spec.dir ?? ".",
+      asked: spec.engine!,
+      engine: engine.name,
+      cluster,
+      program: this.#options.program,
+      mustExist: isLeft,
+    });
+    if (cluster === undefined) return engine;
+    const { clusterModule } = await import("../../stores/in-process-cluster.ts");
+    return clusterModule(engine, cluster, this.#session.timer);
+  }
+
+  async #connectCluster(spec: YcsbSpec): Promise<KeptStore> {
+    const { PeerEvents, remoteClusterModule } = await import("../../stores/remote-cluster.ts");
+    const peers = new PeerEvents();
+    const { connection, addresses } = await this.#options.connect(peers.onPeer);
+    const [keyspace] = connection.keyspaces;
+    const cluster = parseRemoteCluster(spec, keyspace!, connection.nodes);
+    const module = remoteClusterModule([connection], keyspace!, cluster, peers);
+    return { module, place: { addresses, cluster } };
+  }
+}
+
+/** Throws ENGINE_UNSUPPORTED. */
+export function checkSupport(
+  { name, supports }: StoreModule,
+  phase: PhaseName,
+  workload: CoreWorkload,
+  durability: Durability,
+): void {
+  const refuse = (reason: string): never => {
+    throw new EngineError("ENGINE_UNSUPPORTED", `engine ${name}${reason}`);
+  };
+  if (phase === "run" && !supports.scan && workload.kinds.includes(OperationKind.scan)) {
+    const fix = "choose an engine that scans, or a workload that does not";
+    refuse(` has no scan, and ${workload.name} scans; ${fix}`);
+  }
+  const limit =
+    sizeLimit(supports, demandsOf({ name: workload.name }, workload))?.reason ??
+    durabilityLimit(durability, supports);
+  if (limit !== undefined) refuse(`: ${limit}`);
+}

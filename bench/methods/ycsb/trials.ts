@@ -1,0 +1,120 @@
+// Turns the runs of a plan into trials. Each opens the store, measures one run, and closes it.
+
+import type { Row } from "../../../reports/model/result.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
+import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
+import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
+import { runPhase } from "../../measure/phase.ts";
+import type { EstimatedRun } from "../../run/estimate.ts";
+import { executeOnOneFilling, type RunObserver, withoutPlan } from "../../run/execute-run.ts";
+import type { Scheduler, Trial } from "../../run/scheduler.ts";
+import type { YcsbPlan } from "./plan.ts";
+import type { OpenedRun, YcsbStores } from "./stores.ts";
+
+interface TrialOptions extends Pick<RunObserver, "status"> {
+  readonly stores: YcsbStores;
+  /** The first run, whose store is open already. */
+  readonly first: OpenedRun;
+}
+
+interface MeasuredRuns {
+  readonly rows: readonly Row[];
+  /** The runs whose store was opened. */
+  readonly opened: readonly OpenedRun[];
+  /** The error that ended the runs early. */
+  readonly failure: unknown;
+}
+
+/** Ends early at an error or an interrupt. Rejects with an error that comes before any row. */
+export async function measureRuns(
+  plan: YcsbPlan,
+  scheduler: Scheduler,
+  { stores, first, status }: TrialOptions,
+): Promise<MeasuredRuns> {
+  const { watch } = stores;
+  const opened = [first];
+  const trials = plan.runs.map((planned, index): Trial => {
+    return {
+      runs: [describeWork(plan, index)],
+      async *execute(observer) {
+        const run = (opened[index] ??= await stores.open(planned));
+        watch.onState = observer.onState;
+        yield* executeRun(run, { ...observer, watch, status });
+      },
+    };
+  });
+  const { results, failure } = await scheduler.run({ planRound: () => trials, stopsAtError: true });
+  const rows = results.flatMap((result) => result.rows);
+  if (failure !== undefined && rows.length === 0) throw failure;
+  return { rows, opened, failure };
+}
+
+/** Describes a run for the estimate of the remaining time. */
+function describeWork({ runs, startsServer }: YcsbPlan, index: number): EstimatedRun {
+  const { run } = runs[index]!;
+  if (run.isLoad) {
+    // A load inserts each record once, whatever `operationcount` is.
+    return {
+      ...run,
+      isLoaded: true,
+      workload: { ...run.workload, operations: run.workload.records },
+    };
+  }
+  // There is one started server for each durability, which its first run loads.
+  const isFirstOnServer =
+    runs.findIndex((each) => each.run.durability === run.durability) === index;
+  return { ...run, isLoaded: !(startsServer && isFirstOnServer) };
+}
+
+const REPLACED =
+  "its inserts replaced those of an earlier run: to add new records, set recordcount to the " +
+  "number of records that are there";
+
+async function* executeRun(opened: OpenedRun, observer: RunObserver): AsyncGenerator<Row> {
+  const { target, run, factors } = opened;
+  const isReplacing = !run.isLoad && (await hasFirstInsert(opened, observer.signal));
+  const hasFactors = Object.keys(factors).length > 0;
+  for await (const row of executeOnOneFilling(target, [run], observer)) {
+    const notes = isReplacing ? [...row.notes, REPLACED] : row.notes;
+    yield { ...withoutPlan(row), notes, ...(hasFactors && { factors }) };
+  }
+}
+
+/** Reads the first key that the run phase will insert, which only an earlier run has written. */
+async function hasFirstInsert(
+  { target, run, workload, resolved }: OpenedRun,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const engine = await target.open(run.durability);
+  if (!workload.kinds.includes(OperationKind.insert) || !engine.supports.persistent) return false;
+  const { core } = resolved;
+  const oneRead: CoreSettings = {
+    ...core,
+    insertStart: core.recordCount,
+    insertCount: 1,
+    recordCount: core.recordCount + 1,
+    requestDistribution: "sequential",
+    operationCount: 1,
+    insertProportion: 0,
+    proportions: [{ value: OperationKind.read, weight: 1 }],
+    fieldLengthDistribution: "constant",
+    dataIntegrity: false,
+  };
+  const { perOperation } = await runPhase({
+    engine,
+    clock: target.clock,
+    timer: target.timer,
+    signal,
+    phase: "run",
+    offer: { kind: "closed" },
+    workload: new CoreWorkload({ ...resolved, core: oneRead }, { name: workload.name }),
+    clients: 1,
+    operations: 1,
+    warmupOperations: 0,
+    latency: false,
+    notFoundFails: true,
+    // The run itself reports a store that does not answer.
+    keepsFailed: true,
+  });
+  return perOperation.some(({ returns }) => (returns.OK ?? 0) > 0);
+}

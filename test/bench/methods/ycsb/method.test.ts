@@ -1,0 +1,79 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { prepareYcsb } from "../../../../bench/methods/ycsb/method.ts";
+import { planYcsb } from "../../../../bench/methods/ycsb/plan.ts";
+import type { PhaseName } from "../../../../bench/methods/ycsb/spec.ts";
+import type { BenchEvent } from "../../../../bench/run/events.ts";
+import { runBenchmark } from "../../../../bench/run/lifecycle.ts";
+import type { Spec } from "../../../../bench/spec/fields.ts";
+import { VirtualTime } from "../../virtual-time.ts";
+
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-method-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+
+/** Each reading of the clock takes so long, which makes any engine far slower than a plan expects. */
+const READING_NS = 5e6;
+
+type Observe = (event: BenchEvent, interrupt: () => void) => void;
+
+/** Measures in virtual time, and returns each estimate beside the time that was really left. */
+async function measure(phase: PhaseName, spec: Spec, observe: Observe = () => {}) {
+  const time = new VirtualTime(READING_NS);
+  const controller = new AbortController();
+  const emitted: { readonly atMs: number; readonly remainingMs: number }[] = [];
+  const plan = planYcsb(phase, { engine: "null", preset: "workloadc", ...spec });
+  const options = { program: "ringbench", connect: () => Promise.reject(new Error("no cluster")) };
+  const running = runBenchmark((session) => prepareYcsb(plan, options, session), {
+    clock: time,
+    timer: time,
+    signal: controller.signal,
+    argv: [],
+    allowMemoryLimits: async () => {},
+    emit: (event) => {
+      if (event.type === "estimate") emitted.push({ ...event, atMs: time.currentNs / 1e6 });
+      observe(event, () => controller.abort());
+    },
+  });
+  // Modules are loaded in real time, so virtual time must not run out of work meanwhile.
+  const tick = () => time.after(1e6, () => setImmediate(tick));
+  tick();
+  const outcome = await time.runUntil(running);
+  const endMs = time.currentNs / 1e6;
+  const estimates = emitted.map(({ atMs, remainingMs }) => ({ remainingMs, leftMs: endMs - atMs }));
+  return { ...outcome, estimates };
+}
+
+test.each<[PhaseName, string, Spec]>([
+  ["load", "ignores operationcount", { p: ["recordcount=6000", "operationcount=0"] }],
+  ["run", "counts no load", { p: ["recordcount=1000000", "operationcount=6000"] }],
+  ["run", "covers all runs", { p: ["operationcount=3000"], cache: "8MiB,16MiB" }],
+  ["run", "follows a time limit", { p: ["operationcount=0", "maxexecutiontime=60"] }],
+])("the estimate of ycsb %s %s", async (phase, _, spec) => {
+  const { estimates } = await measure(phase, spec);
+  const early = estimates.filter(({ leftMs }) => leftMs > 10_000);
+  expect(early.length).toBeGreaterThan(10);
+  for (const { remainingMs, leftMs } of early) {
+    expect(Math.abs(remainingMs / leftMs - 1), `${leftMs} ms left`).toBeLessThan(0.2);
+  }
+});
+
+test("a run without an end has no estimate, and an interrupt leaves its partial row", async () => {
+  const spec = { p: ["operationcount=0"], threads: "1,2" };
+  const { result, estimates, isInterrupted } = await measure("run", spec, (event, interrupt) => {
+    if (event.type === "phase-progress" && event.progress.elapsedNs > 20e9) interrupt();
+  });
+  expect({ estimates, isInterrupted }).toEqual({ estimates: [], isInterrupted: true });
+  expect(result).toMatchObject({ partial: true, rows: [{ partial: true, concurrency: 1 }] });
+});
+
+test("an interrupt before the first run gives a partial result, and closes the store", async () => {
+  const spec = { engine: "hashlog", dir, p: ["recordcount=10"] };
+  const { result } = await measure("load", spec, (event, interrupt) => {
+    if (event.type === "plan") interrupt();
+  });
+  expect(result).toMatchObject({ partial: true, rows: [], config: { phase: "load" } });
+  // A store that was still open would be locked.
+  expect((await measure("load", spec)).result.rows).toMatchObject([{ operations: 10 }]);
+});
