@@ -23,20 +23,19 @@ export function checkYcsbFiles(client: ClientProperties): void {
 
 /** Prints the result, and writes the files that the properties name. */
 export function writeYcsbOutput(
-  { out }: CliContext,
+  { out }: Pick<CliContext, "out">,
   result: Result,
   client: ClientProperties,
   isJson: boolean,
 ): void {
-  const text = result.rows
-    .map((row) => formatFactors(row) + formatMeasurements(row, client))
-    .join("");
+  const formatText = () =>
+    result.rows.map((row) => formatFactors(row) + formatMeasurements(row, client)).join("");
   if (isJson) out(`${JSON.stringify(result)}\n`);
-  else if (client.exportFile === undefined) out(text);
+  else if (client.exportFile === undefined) out(formatText());
   const [first] = result.rows;
   // An interrupt before the first run must not replace the files of an earlier one.
   if (first === undefined) return;
-  if (client.exportFile !== undefined) saveFile(client.exportFile, text);
+  if (client.exportFile !== undefined) saveFile(client.exportFile, formatText());
   if (client.histogramFileOutput) writeYcsbHistograms(first, client, Date.parse(result.startedAt));
 }
 
@@ -69,7 +68,7 @@ function formatMeasurements(row: Row, client: ClientProperties): string {
  * of `measurementInterval`. The intervals are those of the recorder, while YCSB's are as long as
  * those of its status lines.
  */
-export function writeYcsbHistograms(row: Row, client: ClientProperties, startedAtMs: number): void {
+function writeYcsbHistograms(row: Row, client: ClientProperties, startedAtMs: number): void {
   const { measurementInterval: clocks, histogramOutputPath: pathPrefix } = client;
   const names = new Set(row.intervals.flatMap((each) => Object.keys(each.serviceHistograms ?? {})));
   for (const name of names) {

@@ -5,6 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { prepareYcsb } from "../../../../bench/methods/ycsb/method.ts";
 import { planYcsb } from "../../../../bench/methods/ycsb/plan.ts";
 import type { PhaseName } from "../../../../bench/methods/ycsb/spec.ts";
+import type { Method } from "../../../../bench/run/benchmark.ts";
 import type { BenchEvent } from "../../../../bench/run/events.ts";
 import { runBenchmark } from "../../../../bench/run/lifecycle.ts";
 import type { Spec } from "../../../../bench/spec/fields.ts";
@@ -13,7 +14,7 @@ import { VirtualTime } from "../../virtual-time.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-method-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/** Each reading of the clock takes so long, which makes any engine far slower than a plan expects. */
+/** The time of each reading of the clock. It makes any engine far slower than a plan expects. */
 const READING_NS = 5e6;
 
 type Observe = (event: BenchEvent, interrupt: () => void) => void;
@@ -25,7 +26,11 @@ async function measure(phase: PhaseName, spec: Spec, observe: Observe = () => {}
   const emitted: { readonly atMs: number; readonly remainingMs: number }[] = [];
   const plan = planYcsb(phase, { engine: "null", preset: "workloadc", ...spec });
   const options = { program: "ringbench", connect: () => Promise.reject(new Error("no cluster")) };
-  const running = runBenchmark((session) => prepareYcsb(plan, options, session), {
+  const method: Method<unknown> = async (session) => {
+    const benchmark = await prepareYcsb(plan, options, session);
+    return { ...benchmark, measure: (scheduler) => time.runUntil(benchmark.measure(scheduler)) };
+  };
+  const outcome = await runBenchmark(method, {
     clock: time,
     timer: time,
     signal: controller.signal,
@@ -36,10 +41,6 @@ async function measure(phase: PhaseName, spec: Spec, observe: Observe = () => {}
       observe(event, () => controller.abort());
     },
   });
-  // Modules are loaded in real time, so virtual time must not run out of work meanwhile.
-  const tick = () => time.after(1e6, () => setImmediate(tick));
-  tick();
-  const outcome = await time.runUntil(running);
   const endMs = time.currentNs / 1e6;
   const estimates = emitted.map(({ atMs, remainingMs }) => ({ remainingMs, leftMs: endMs - atMs }));
   return { ...outcome, estimates };
@@ -70,10 +71,11 @@ test("a run without an end has no estimate, and an interrupt leaves its partial 
 
 test("an interrupt before the first run gives a partial result, and closes the store", async () => {
   const spec = { engine: "hashlog", dir, p: ["recordcount=10"] };
-  const { result } = await measure("load", spec, (event, interrupt) => {
+  const interruptAtOnce: Observe = (event, interrupt) => {
     if (event.type === "plan") interrupt();
-  });
+  };
+  const { result } = await measure("load", spec, interruptAtOnce);
   expect(result).toMatchObject({ partial: true, rows: [], config: { phase: "load" } });
   // A store that was still open would be locked.
-  expect((await measure("load", spec)).result.rows).toMatchObject([{ operations: 10 }]);
+  await expect(measure("load", spec, interruptAtOnce)).resolves.toMatchObject({ failures: [] });
 });

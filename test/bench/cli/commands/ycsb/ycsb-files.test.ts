@@ -2,11 +2,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { writeYcsbHistograms } from "../../../../../bench/cli/commands/ycsb/files.ts";
+import { writeYcsbOutput } from "../../../../../bench/cli/commands/ycsb/files.ts";
 import { encodeBase64 } from "../../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../../reports/hdr/histogram.ts";
 import { summarizeLog } from "../../../../../reports/hdr/log-summary.ts";
-import type { Interval, Row } from "../../../../../reports/model/result.ts";
+import type { Interval, Result } from "../../../../../reports/model/result.ts";
 import { resolveProperties } from "../../../../../workloads/ycsb/core-settings.ts";
 
 function histogramOf(valueNs: number): string {
@@ -31,9 +31,10 @@ test.each([
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-hdr-"));
   try {
     const properties = [`measurement.interval=${clock}`, `hdrhistogram.output.path=${dir}/`];
-    const { client } = resolveProperties([], properties);
-    const row = { intervals: [interval(0, true), interval(100, false), interval(200, false)] };
-    writeYcsbHistograms(row as unknown as Row, client, 1_700_000_000_000);
+    const { client } = resolveProperties(["hdrhistogram.fileoutput=true"], properties);
+    const intervals = [interval(0, true), interval(100, false), interval(200, false)];
+    const result = { rows: [{ intervals }], startedAt: new Date(1.7e12).toISOString() };
+    writeYcsbOutput({ out() {} }, result as unknown as Result, client, true);
     const found: Record<string, number> = {};
     for (const file of fs.readdirSync(dir)) {
       const summary = summarizeLog(fs.readFileSync(path.join(dir, file), "utf8"));
@@ -41,6 +42,19 @@ test.each([
       found[file.replace(/\.hdr$/, "")] = summary.max;
     }
     expect(found).toEqual(maxima);
+  } finally {
+    fs.rmSync(dir, { recursive: true });
+  }
+});
+
+test("a result without rows leaves the export file of an earlier run", () => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-export-"));
+  try {
+    const file = path.join(dir, "export.txt");
+    fs.writeFileSync(file, "earlier");
+    const { client } = resolveProperties(["hdrhistogram.fileoutput=true"], [`exportfile=${file}`]);
+    writeYcsbOutput({ out() {} }, { rows: [] } as unknown as Result, client, false);
+    expect(fs.readFileSync(file, "utf8")).toBe("earlier");
   } finally {
     fs.rmSync(dir, { recursive: true });
   }
