@@ -193,6 +193,8 @@ export const BANS: readonly Ban[] = [
         reason: "writes the settings of its nodes",
       },
       { path: "bench/stores/served/cassandra-programs.ts", reason: "finds them, or gets them" },
+      { path: "bench/stores/cluster-folder.ts", reason: "inspects the folder that the user names" },
+      { path: "bench/methods/ycsb/properties.ts", reason: "looks for a property file" },
       RUNNER,
       MICRO_THREADS,
       GUARD,
