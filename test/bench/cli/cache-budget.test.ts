@@ -9,7 +9,7 @@ import { parse } from "yaml";
 import { layOut } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
-import { cli } from "./run-cli.ts";
+import { cli, inProcessCli } from "./run-cli.ts";
 
 const KIB = 1024;
 const BUDGET = 512 * KIB;
@@ -25,7 +25,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
 async function valueBytes(...argv: string[]): Promise<number> {
-  const { out, err, exit } = await cli(...argv, "--json");
+  const { out, err, exit } = await inProcessCli(...argv, "--json");
   expect(exit, err).toBe(0);
   const { memoryBytes } = resultSchema.parse(JSON.parse(out)).rows[0]!.stats;
   return (memoryBytes as Record<string, number>).values!;

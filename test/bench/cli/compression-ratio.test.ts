@@ -12,7 +12,7 @@ import { parseResult } from "../../../reports/model/result.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
 import { repeatFirstStarts } from "../../support/repeated-starts.ts";
 import { newDir } from "./new-dir.ts";
-import { cli } from "./run-cli.ts";
+import { cli, fakeCli } from "./run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -45,7 +45,7 @@ test("an experiment has one row for each ratio of a list", async () => {
   const file = path.join(dir, "ratios.yaml");
   const workload = "{name: mix, records: 50, operations: 50, compressionRatio: [0.1, 0.5, 1]}";
   fs.writeFileSync(file, `engine: memory\nworkload: ${workload}\n`);
-  const { exit, out } = await cli("run", file, "--out", path.join(dir, "out"), "--json");
+  const { exit, out } = await fakeCli("run", file, "--out", path.join(dir, "out"), "--json");
   expect(exit).toBe(0);
   const factors = parseResult(out).rows.map((row) => JSON.stringify(row.factors));
   expect(factors.toSorted()).toEqual(

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import { cli, heardCli } from "./run-cli.ts";
+import { fakeCli, heardCli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-few-cores-"));
 const file = path.join(dir, "two.yaml");
@@ -31,11 +31,11 @@ test.each([
   ["run", file, "--out", path.join(dir, "out")],
 ])("%s says that two cores are more than there are", async (...words) => {
   const cores = vi.spyOn(os, "availableParallelism").mockReturnValue(1);
-  const few = await cli(...words);
-  expect(few).toMatchObject({ exit: 0 });
+  const few = await fakeCli(...words);
+  expect(few.exit, few.err).toBe(0);
   expect(few.err.split(TOLD)).toHaveLength(2);
   cores.mockReturnValue(2);
-  expect((await cli(...words)).err).not.toContain("take turns");
+  expect((await fakeCli(...words)).err).not.toContain("take turns");
 });
 
 test("choose says so before it measures", async () => {

@@ -4,7 +4,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { commandSurface } from "../../promises/surface.ts";
-import { cli } from "./run-cli.ts";
+import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
 
 let dir: string;
 
@@ -107,7 +107,7 @@ describe("engines", () => {
       "100",
     ];
     const run = ["--benchmarks", "workloada,workloadd,workloade", "--latency", "off", "--json"];
-    const { exit, out } = await cli("engines", ...args, ...run, "--dir", dir);
+    const { exit, out } = await inProcessCli("engines", ...args, ...run, "--dir", dir);
     expect(exit).toBe(0);
     const result = resultSchema.parse(JSON.parse(out));
     expect(result.rows.map((row) => row.benchmark)).toEqual([
@@ -129,7 +129,7 @@ describe("engines", () => {
   test("rows are in the order of the engines that were asked for, whoever ran first", async () => {
     const args = ["--engines", "memory,null", "--benchmarks", "readseq,fillseq", "--seed", "2"];
     const more = ["--records", "200", "--repeat", "2", "--json", "--dir", dir];
-    const { out, err } = await cli("engines", ...args, ...more);
+    const { out, err } = await inProcessCli("engines", ...args, ...more);
     const { rows, config } = resultSchema.parse(JSON.parse(out));
     expect(rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`)).toEqual([
       ...["memory readseq 1", "memory readseq 2", "memory fillseq 1", "memory fillseq 2"],
@@ -151,7 +151,7 @@ describe("engines", () => {
       "--benchmarks",
       "readrandom,readreverse",
     ];
-    const { exit, out } = await cli(
+    const { exit, out } = await inProcessCli(
       "engines",
       ...args,
       "--concurrency",
@@ -176,7 +176,7 @@ describe("engines", () => {
        export const engine = { ...nullModule, name: "weak", version: () => "1", supports };`,
     );
     const args = ["--engines", `${module},null`, "--benchmarks", "fillseq", "--records", "100"];
-    const { exit, out, err } = await cli(
+    const { exit, out, err } = await fakeCli(
       "engines",
       ...args,
       "--json",
@@ -217,7 +217,7 @@ describe("engines", () => {
   test("--out writes a report, and report builds it again", async () => {
     const out = path.join(dir, "report");
     const args = ["--engines", "null", "--records", "200", "--benchmarks", "fillseq", "--out", out];
-    const first = await cli("engines", ...args);
+    const first = await fakeCli("engines", ...args);
     expect(first.exit).toBe(0);
     expect(first.out).toContain(`report: ${path.join(out, "report.html")}`);
     expect(first.out).toContain("fillseq");
@@ -226,7 +226,7 @@ describe("engines", () => {
       [...tables.map((name) => `${name}.csv`), "histograms", "report.html", "result.json"].sort(),
     );
     fs.rmSync(path.join(out, "report.html"));
-    const again = await cli("report", out);
+    const again = await fakeCli("report", out);
     expect(again).toMatchObject({ exit: 0, out: `${path.join(out, "report.html")}\n` });
     expect(fs.existsSync(path.join(out, "report.html"))).toBe(true);
     fs.rmSync(out, { recursive: true });
@@ -237,17 +237,17 @@ test("report says when it takes the place of another result, and does it", async
   const [a, b] = ["a", "b"].map((name) => path.join(dir, "results", name)) as [string, string];
   for (const out of [a, b]) {
     const words = ["--engines", "null", "--records", "200", "--benchmarks", "fillseq"];
-    expect((await cli("engines", ...words, "--out", out)).exit).toBe(0);
+    expect((await fakeCli("engines", ...words, "--out", out)).exit).toBe(0);
   }
   const resultOf = (out: string) => fs.readFileSync(path.join(out, "result.json"), "utf8");
   const before = resultOf(b);
-  const comparison = await cli("report", a, b, "--out", b);
+  const comparison = await fakeCli("report", a, b, "--out", b);
   expect(comparison).toMatchObject({ exit: 0, err: expect.stringContaining("report is replaced") });
   expect(resultOf(b)).toBe(before);
-  const other = await cli("report", a, "--out", b);
+  const other = await fakeCli("report", a, "--out", b);
   expect(other).toMatchObject({ exit: 0, err: expect.stringContaining("another result") });
   expect(resultOf(b)).toBe(resultOf(a));
-  expect(await cli("report", a, "--out", b)).toMatchObject({ exit: 0, err: "" });
+  expect(await fakeCli("report", a, "--out", b)).toMatchObject({ exit: 0, err: "" });
 });
 
 describe("generate and hlog", () => {
@@ -270,16 +270,16 @@ describe("generate and hlog", () => {
   test("hlog reads what a run wrote", async () => {
     const out = path.join(dir, "hlog");
     const args = ["--engines", "null", "--records", "300", "--benchmarks", "fillseq", "--out", out];
-    await cli("engines", ...args);
+    await inProcessCli("engines", ...args);
     const [file] = fs.readdirSync(path.join(out, "histograms")).filter((n) => n.endsWith(".hlog"));
     const log = path.join(out, "histograms", file!);
-    const summary = JSON.parse((await cli("hlog", log, "--json")).out);
+    const summary = JSON.parse((await inProcessCli("hlog", log, "--json")).out);
     expect(summary).toMatchObject({ intervals: 1, totalCount: 300 });
-    const { out: text } = await cli("hlog", log);
+    const { out: text } = await inProcessCli("hlog", log);
     expect(text).toContain("count      300");
     expect(text).toContain("unit       nanoseconds");
     fs.writeFileSync(log, "#[StartTime: 1 (seconds since epoch)]\n0,1,1,HISTFAAA!!\n");
-    const damaged = await cli("hlog", log);
+    const damaged = await inProcessCli("hlog", log);
     expect(damaged.exit).toBe(70);
     expect(damaged.err.trimEnd().split("\n")).toHaveLength(1);
     fs.rmSync(out, { recursive: true });

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { newDir } from "./new-dir.ts";
-import { cli } from "./run-cli.ts";
+import { cli, inProcessCli } from "./run-cli.ts";
 
 const YCSB = "ycsb run --engine null --preset workloada";
 
@@ -93,7 +93,7 @@ test.each(["readrandomwriterandom", "updaterandom", "timeseries", "fill100K", "c
     const refused = await cli("engines", "--benchmarks", name);
     const advised = /: use (.*)/.exec(refused.err)![1]!.split(" ");
     const small = ["--engines", "hashlog", "--records", "20", "--dir", newDir()];
-    const { exit, err } = await cli("engines", ...advised, ...small);
+    const { exit, err } = await inProcessCli("engines", ...advised, ...small);
     expect(exit, err).toBe(0);
   },
 );

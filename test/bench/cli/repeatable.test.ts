@@ -7,7 +7,7 @@ import { afterAll, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
 import { changedEngine } from "../../support/changed-engine.ts";
 import { freePort } from "../../support/free-port.ts";
-import { cli } from "./run-cli.ts";
+import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-repeatable-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -35,8 +35,8 @@ test.each([
   ["engines", [...ENGINES, "memory,null", "--dir", dir, ...SIZES]],
 ])("%s: its result has the whole command, which run repeats", async (name, words) => {
   const [first, again] = [path.join(dir, name), path.join(dir, `${name}-again`)];
-  expect(await cli(...words, "--out", first)).toMatchObject({ exit: 0 });
-  expect(await cli("run", first, "--out", again)).toMatchObject({ exit: 0 });
+  expect(await inProcessCli(...words, "--out", first)).toMatchObject({ exit: 0 });
+  expect(await inProcessCli("run", first, "--out", again)).toMatchObject({ exit: 0 });
   const [one, other] = [resultIn(first), resultIn(again)];
   expect(one.experiment).toMatchObject({ [name]: { seed: "1", clients: expect.any(String) } });
   expect(other.experiment).toEqual(one.experiment);
@@ -66,7 +66,16 @@ test("ycsb run: records are loaded anew, and no file of the result is written", 
 test("its code runs only if that is allowed, and programs and addresses do not", async () => {
   const first = path.join(dir, "mine-first");
   const mine = changedEngine(dir, "mine", "{}");
-  const ran = await cli(...ENGINES, mine, ...SIZES, "--dir", dir, "--with-code", "--out", first);
+  const ran = await fakeCli(
+    ...ENGINES,
+    mine,
+    ...SIZES,
+    "--dir",
+    dir,
+    "--with-code",
+    "--out",
+    first,
+  );
   expect(ran).toMatchObject({ exit: 0 });
   fs.rmSync(mine);
   const refused = await cli("run", first);
@@ -96,14 +105,20 @@ test("its code runs only if that is allowed, and programs and addresses do not",
 test("engines get the defaults that they had", async () => {
   const out = path.join(dir, "defaults");
   const words = [...ENGINES, "hashlog,memory", ...SIZES, "--dir", dir, "--out", out];
-  await cli(...words, "--setting", "hashlog.autoMerge=true");
+  await fakeCli(...words, "--setting", "hashlog.autoMerge=true");
   const { engineDefaults, ...result } = resultIn(out);
   expect(engineDefaults).toMatchObject({ memory: { settings: { fileSizeBytes: 2 ** 30 } } });
   const settingsAfter = async (settings: object, experiment: object) => {
     const older = { memory: { cacheBytes: [2 ** 25], settings } };
     const file = path.join(dir, "older-defaults.json");
     fs.writeFileSync(file, JSON.stringify({ ...result, engineDefaults: older, experiment }));
-    const ran = await cli("run", file, "--json", "--out", fs.mkdtempSync(path.join(dir, "again-")));
+    const ran = await fakeCli(
+      "run",
+      file,
+      "--json",
+      "--out",
+      fs.mkdtempSync(path.join(dir, "again-")),
+    );
     const { config, rows } = JSON.parse(ran.out) as Result;
     return JSON.stringify([config.engineSettings, rows.map(({ engine }) => engine)]);
   };

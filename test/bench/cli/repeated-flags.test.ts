@@ -10,7 +10,7 @@ import type { CliContext } from "../../../bench/cli/context.ts";
 import { main, type Verbs } from "../../../bench/cli/program.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "./new-dir.ts";
-import { cli } from "./run-cli.ts";
+import { cli, fakeCli } from "./run-cli.ts";
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -136,8 +136,8 @@ test("a result and a saved command have the values that were used", async () => 
   const file = path.join(newDir(), "saved.yaml");
   const sets = "--engines null --engines memory --benchmarks fillseq --benchmarks readseq";
   const args = `engines ${sets} --records 50 --records 60 --json --save`.split(" ");
-  const first = await cli(...args, file);
-  const again = await cli("run", file, "--repeat", "3", "--repeat", "1", "--json");
+  const first = await fakeCli(...args, file);
+  const again = await fakeCli("run", file, "--repeat", "3", "--repeat", "1", "--json");
   for (const { out, err } of [first, again]) {
     const { rows, command }: Result = JSON.parse(out);
     expect(rows.map((row) => `${row.engine} ${row.benchmark} ${row.records}`).sort()).toEqual([

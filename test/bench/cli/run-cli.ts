@@ -7,6 +7,7 @@ import { main } from "../../../bench/cli/program.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
+import { createFakeExecutor, executeInProcess } from "../../support/fake-executor.ts";
 import { checkOutput } from "./check-output.ts";
 
 export interface Said {
@@ -32,6 +33,17 @@ type Replaced = Partial<Pick<CliContext, "executeTrial" | "clock">>;
 
 export function cliWith(replaced: Replaced, ...argv: string[]): Promise<Ended> {
   return heardCli(() => {}, argv, "ringbench", replaced);
+}
+
+/** For tests in which neither the store nor the measured values matter. */
+export function fakeCli(...argv: string[]): Promise<Ended> {
+  const { executeTrial } = createFakeExecutor();
+  return cliWith({ executeTrial }, ...argv);
+}
+
+/** For tests that need the real engine, but not its process. */
+export function inProcessCli(...argv: string[]): Promise<Ended> {
+  return cliWith({ executeTrial: executeInProcess }, ...argv);
 }
 
 /** @param hear Gets all that was printed so far, each time that there is more. */

@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
-import { cli } from "./run-cli.ts";
+import { cli, fakeCli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-user-policy-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -24,7 +24,7 @@ test("an experiment measures an edited policy again, and nothing else", async ()
   const file = path.join(dir, "mine.yaml");
   const workload = "workload: {name: workloada, records: 50, operations: 50}";
   fs.writeFileSync(file, `engine: {name: lsm, compaction: [leveled, ${mine}]}\n${workload}\n`);
-  const run = () => cli("run", file, "--out", path.join(dir, "edited"));
+  const run = () => fakeCli("run", file, "--out", path.join(dir, "edited"));
   expect(await run()).toMatchObject({ exit: 0 });
   expect((await run()).err).toContain("2 of them are done already");
   writePolicy(5);
@@ -46,11 +46,11 @@ test("the imports of a policy are part of its code, and a result carries them", 
   ];
   fs.writeFileSync(file, lines.join("\n"));
   setRuns(4);
-  await cli("run", file, "--out", out);
+  await fakeCli("run", file, "--out", out);
   setRuns(5);
   const changed = await cli("run", out, "--allow-code", "--out", `${out}-changed`);
   expect(changed).toMatchObject({ exit: 64, err: expect.stringContaining(`needs ${knobs}`) });
-  const edited = await cli("run", file, "--with-code", "--out", out);
+  const edited = await fakeCli("run", file, "--with-code", "--out", out);
   expect(edited.err).toContain("1 of them is done already");
 
   fs.rmSync(home, { recursive: true });
@@ -75,7 +75,7 @@ test("a result carries a policy, which runs only if that is allowed", async () =
   ]) {
     writePolicy(4);
     const out = path.join(dir, `by-${words[0]}`);
-    expect(await cli(...words, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
+    expect(await fakeCli(...words, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
     const { modules } = resultIn(out);
     expect(modules).toMatchObject([{ path: mine, code: fs.readFileSync(mine, "utf8") }]);
     fs.rmSync(mine);

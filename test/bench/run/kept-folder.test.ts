@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { cli } from "../cli/run-cli.ts";
+import { cli, inProcessCli } from "../cli/run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-keep-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -17,11 +17,11 @@ function fileOf(...lines: readonly string[]): string {
 test("run finds the records that engines has loaded", async () => {
   const words = ["--engines", "hashlog", "--suite", "ycsb", "--benchmarks", "workloadc"];
   const sizes = ["--records", "50", "--operations", "100", "--value", "40"];
-  const first = await cli("engines", ...words, ...sizes, ...keep, "--json");
+  const first = await inProcessCli("engines", ...words, ...sizes, ...keep, "--json");
   expect(first).toMatchObject({ exit: 0, err: expect.stringContaining("workloadc load") });
   const workload = "workload: {name: workloadc, records: 50, operations: 200, value: 40}";
   const file = fileOf("seed: 1", "engine: hashlog", workload);
-  const second = await cli("run", file, "--out", path.join(dir, "out"), ...keep);
+  const second = await inProcessCli("run", file, "--out", path.join(dir, "out"), ...keep);
   expect(second).toMatchObject({ exit: 0, err: expect.stringContaining("has its records in") });
   expect(second.err).not.toContain("workloadc load");
 });

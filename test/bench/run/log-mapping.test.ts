@@ -8,6 +8,7 @@ import { findMappingObstacle } from "../../../engines/storage/mapped-tail.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { reportWarnings } from "../../../reports/text/warnings.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
+import { inProcessCli } from "../cli/run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const NO_FFI = "--no-experimental-ffi";
@@ -46,7 +47,9 @@ test.each([
 ])(
   "with %s it is what happened, not what the machine can do",
   async (flags, expected) => {
-    const mapped = listMapped(await measure(`--engines hashlog ${flags}`));
+    const args = `${ENGINES} --engines hashlog ${flags} --json --dir`.split(" ");
+    const { out } = await inTempDir((dir) => inProcessCli(...args, dir));
+    const mapped = listMapped(resultSchema.parse(JSON.parse(out)));
     expect(new Set(mapped)).toEqual(new Set([expected]));
   },
   60_000,

@@ -6,7 +6,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { PATTERNS } from "../../../workloads/catalogue.ts";
-import { cli } from "../cli/run-cli.ts";
+import { inProcessCli } from "../cli/run-cli.ts";
 
 let dir = "";
 
@@ -20,7 +20,7 @@ afterAll(() => {
 
 async function patterns(engine: string, ...more: string[]) {
   const args = ["--engines", engine, "--suite", "patterns", "--records", "300", "--dir", dir];
-  const { exit, out, err } = await cli("engines", ...args, "--json", ...more);
+  const { exit, out, err } = await inProcessCli("engines", ...args, "--json", ...more);
   expect(exit, err).toBe(0);
   const { rows, config } = resultSchema.parse(JSON.parse(out));
   return { rows, config, err };
@@ -75,7 +75,7 @@ test.each(["1", "3"])("a cache trace keeps its hit ratio with %s clients", async
   });
   fs.writeFileSync(file, ["key,op,size,ttl", ...rows.flat()].join("\n"));
   const args = ["--suite", "patterns", "--trace", file, "--warmup", "0", "--clients", clients];
-  const { exit, out } = await cli("engines", "--engines", "memory", ...args, "--dir", dir);
+  const { exit, out } = await inProcessCli("engines", "--engines", "memory", ...args, "--dir", dir);
   expect(exit).toBe(0);
   expect(out).toContain("keys found: 50.0 %");
   expect(out).toContain("Note: trace: these columns were ignored: ttl\n");

@@ -6,7 +6,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
-import { cli } from "../cli/run-cli.ts";
+import { cli, fakeCli } from "../cli/run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const SLOW_CLOCK =
@@ -65,7 +65,7 @@ test.each([
 test("a stored row without elapsed time is not ranked, and passes no gate", async () => {
   await inTempDir(async (dir) => {
     const out = path.join(dir, "out");
-    await cli(...`engines --engines memory,hashlog ${SIZES} --out`.split(" "), out);
+    await fakeCli(...`engines --engines memory,hashlog ${SIZES} --out`.split(" "), out);
     const result = readResult(out);
     for (const row of result.rows) {
       if (row.engine === "memory") Object.assign(row, { elapsedNs: 0, opsPerSec: 0 });

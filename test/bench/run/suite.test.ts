@@ -11,7 +11,7 @@ import { SUITES } from "../../../bench/run/suites.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { createFakeExecutor } from "../../support/fake-executor.ts";
-import { cli, cliWith } from "../cli/run-cli.ts";
+import { cliWith, inProcessCli } from "../cli/run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-lists-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -81,7 +81,7 @@ test("each repeat begins with another of the settings, and engines share a turn"
 
 async function engines(...args: readonly string[]) {
   const sizes = ["--suite", "ycsb", "--benchmarks", "workloadc", "--records", "50"];
-  const ran = await cli("engines", ...sizes, ...args, "--dir", dir, "--json");
+  const ran = await inProcessCli("engines", ...sizes, ...args, "--dir", dir, "--json");
   return { ...ran, rows: ran.exit === 0 ? resultSchema.parse(JSON.parse(ran.out)).rows : [] };
 }
 

@@ -4,10 +4,14 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
+import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Result } from "../../../../../reports/model/result.ts";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import { wilson } from "../../../../../bench/staleness/confidence.ts";
+import type { Result, Row } from "../../../../../reports/model/result.ts";
 import { changedEngine } from "../../../../support/changed-engine.ts";
-import { cli } from "../../run-cli.ts";
+import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { cli, cliWith, fakeCli, inProcessCli } from "../../run-cli.ts";
 
 let dir: string;
 
@@ -32,6 +36,10 @@ function fileOf(name: string, claims: readonly string[]): string {
   ];
   fs.writeFileSync(file, `${lines.join("\n")}\n`);
   return file;
+}
+
+function readsOneReplica({ cluster }: PlannedRun): boolean {
+  return isDeepStrictEqual(cluster!.read, { count: 1 });
 }
 
 test("run and report judge the claims, and the exit code says it", async () => {
@@ -64,7 +72,12 @@ test("names of entries stand for them in rows and claims, and equal ones are two
     "claims: [safe p99 > fast, many opsPerSec > 2x few, pairs more opsPerSec within 9 % of many]",
   ];
   fs.writeFileSync(file, lines.join("\n"));
-  const { exit, out } = await cli("run", file, "--out", path.join(dir, "names"), "--json");
+  const fake = createFakeExecutor({
+    opsPerSec: ({ clients }) => 1000 * clients,
+    latencyNs: (run) => (readsOneReplica(run) ? 1e6 : 2e6),
+  });
+  const args = ["run", file, "--out", path.join(dir, "names"), "--json"];
+  const { exit, out } = await cliWith(fake, ...args);
   const { rows, claims } = JSON.parse(out) as Result;
   expect({ exit, verdicts: claims!.map(({ verdict }) => verdict) }).toEqual({
     exit: 0,
@@ -103,9 +116,9 @@ test("run RESULT tells that an engine writes 30 % more than it did", async () =>
   fs.writeFileSync(file, `{repeat: 3, engine: ${engine}, workload: ${workload}}`);
   const first = path.join(dir, "writes");
   writing(1);
-  expect(await cli("run", file, "--out", first)).toMatchObject({ exit: 0 });
+  expect(await inProcessCli("run", file, "--out", first)).toMatchObject({ exit: 0 });
   const again = (name: string) => {
-    return cli("run", first, "--allow-code", "--out", path.join(dir, `writes-${name}`));
+    return inProcessCli("run", first, "--allow-code", "--out", path.join(dir, `writes-${name}`));
   };
   const same = await again("same");
   expect(same).toMatchObject({ exit: 0, out: expect.stringMatching(/^writeAmpl.* holds/m) });
@@ -114,12 +127,31 @@ test("run RESULT tells that an engine writes 30 % more than it did", async () =>
   expect(more).toMatchObject({ exit: 1, out: expect.stringMatching(/^writeAmpl.* fails/m) });
 });
 
+/** A tenth of the reads from a single replica are stale, and no others. */
+function addStaleReads(row: Row, run: PlannedRun): Row {
+  const [reads, staleReads] = [20_000, readsOneReplica(run) ? 2000 : 0];
+  const staleness = {
+    reads,
+    staleReads,
+    interval: wilson(staleReads, reads),
+    versionsBehindMax: Math.sign(staleReads),
+    writes: reads,
+    writesMissed: staleReads,
+    lostUpdates: 0,
+    ownWritesMissed: staleReads,
+    readsGoneBack: 0,
+  };
+  return { ...row, staleness };
+}
+
 test("run RESULT runs its experiment again, and says what agrees", async () => {
+  const fake = createFakeExecutor({ amendRow: addStaleReads });
+  const run = (source: string, out: string) => cliWith(fake, "run", source, "--out", out);
   const [first, again] = [path.join(dir, "first"), path.join(dir, "again")];
   const file = fileOf("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
-  expect(await cli("run", file, "--out", first)).toMatchObject({ exit: 1 });
+  expect(await run(file, first)).toMatchObject({ exit: 1 });
   fs.rmSync(file);
-  const ran = await cli("run", first, "--out", again);
+  const ran = await run(first, again);
   expect(ran).toMatchObject({ exit: 0 });
   expect(ran.out).toMatch(/^r=1 w=1 staleReads within 2 points of [\d.]+ % +holds/m);
   // What fails again agrees with the result.
@@ -131,7 +163,7 @@ test("run RESULT runs its experiment again, and says what agrees", async () => {
   const result = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   result.rows[0]!.staleness!.staleReads *= 2;
   fs.writeFileSync(document, JSON.stringify(result));
-  const other = await cli("run", first, "--out", path.join(dir, "other-again"));
+  const other = await run(first, path.join(dir, "other-again"));
   expect(other).toMatchObject({ exit: 1, out: expect.stringMatching(/^r=1 .* fails/m) });
 });
 
@@ -145,7 +177,7 @@ test("a result with code runs only if that is allowed, after the code was shown"
     `engine: ${mine}\nworkload: {name: workloada, records: 50, operations: 50}`,
   );
   const out = path.join(dir, "mine");
-  expect(await cli("run", file, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
+  expect(await fakeCli("run", file, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
   fs.rmSync(mine);
   const refused = await cli("run", out, "--out", path.join(dir, "refused"));
   expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });

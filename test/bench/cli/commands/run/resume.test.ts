@@ -12,7 +12,7 @@ import {
 import { publishedText } from "../../../../../reports/files/published-text.ts";
 import { parsePublished } from "../../../../../reports/model/published.ts";
 import { parseResult, type Result } from "../../../../../reports/model/result.ts";
-import { cli } from "../../run-cli.ts";
+import { cli, fakeCli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-resume-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -24,7 +24,7 @@ const WORKLOAD = "workload: {name: workloada, records: 20, operations: 50}";
 
 beforeAll(async () => {
   fs.writeFileSync(FILE, `repeat: 2\ntarget: process\nengine: memory\n${WORKLOAD}`);
-  expect(await cli("run", FILE, "--out", FINISHED)).toMatchObject({ exit: 0 });
+  expect(await fakeCli("run", FILE, "--out", FINISHED)).toMatchObject({ exit: 0 });
 }, 120_000);
 
 const read = (out: string, name: string) => fs.readFileSync(path.join(out, name), "utf8");
@@ -69,7 +69,7 @@ test.each([
   const out = prepare();
   const before = readResult(out);
   moveToOtherMachine();
-  expect(await cli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
+  expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
   expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
   expect(addressOf(readResult(out))).toBe(addressOf(before));
 });
@@ -77,7 +77,7 @@ test.each([
 test("a resumed result dates each row and each session, also once it is published", async () => {
   const out = copyFinished();
   const before = readResult(out);
-  expect(await cli("run", FILE, "--repeat", "3", "--out", out)).toMatchObject({ exit: 0 });
+  expect(await fakeCli("run", FILE, "--repeat", "3", "--out", out)).toMatchObject({ exit: 0 });
   const result = readResult(out);
   const [first, second] = result.sessions!;
   expect([first, second!.rowCount]).toEqual([before.sessions![0], 1]);
@@ -104,7 +104,7 @@ test.each([
   const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
   const before = files();
   moveToOtherMachine();
-  const { exit, err } = await cli("run", FILE, "--repeat", "3", "--out", out);
+  const { exit, err } = await fakeCli("run", FILE, "--repeat", "3", "--out", out);
   expect(err).toMatch(/another machine or version \(memory \d+ GiB, not \d+ GiB\).*a new folder/);
   expect([exit, files()]).toEqual([64, before]);
 });
@@ -121,11 +121,11 @@ test("a journal of an earlier release resumes, and the result says what is unkno
   const out = makeLegacy(copyFinished());
   const { startedAt } = readResult(out);
   dropLastRun(out);
-  expect(await cli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
+  expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
   const result = readResult(out);
   expect(result).toMatchObject({ startedAt, sessions: [{ rowCount: 1 }] });
   expect(result.environment.warnings.join()).toContain("1 row comes from an earlier release");
-  await cli("run", FILE, "--out", out);
+  await fakeCli("run", FILE, "--out", out);
   expect(readResult(out)).toEqual(result);
 });
 
@@ -142,16 +142,16 @@ test.each([
 ])("a repeat does not take its rows from %s", async (_, prepare) => {
   const out = prepare();
   const before = [read(out, "runs.jsonl"), read(FINISHED, "result.json")];
-  const { exit, err } = await cli("run", FINISHED, "--out", out);
+  const { exit, err } = await fakeCli("run", FINISHED, "--out", out);
   expect(err).toContain("a repeat measures every run anew: choose a new folder");
   expect([exit, read(out, "runs.jsonl"), read(FINISHED, "result.json")]).toEqual([64, ...before]);
 });
 
 test("an interrupted repeat resumes its own rows", async () => {
   const out = path.join(dir, "repeat");
-  await cli("run", FINISHED, "--out", out);
+  await fakeCli("run", FINISHED, "--out", out);
   dropLastRun(out);
-  const { err } = await cli("run", FINISHED, "--out", out);
+  const { err } = await fakeCli("run", FINISHED, "--out", out);
   expect(err).toContain("1 of them is done already");
   expect(readResult(out)).toMatchObject({ repeats: addressOf(readResult(FINISHED)) });
   expect(readResult(out).sessions).toHaveLength(2);

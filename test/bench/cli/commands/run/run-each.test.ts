@@ -6,7 +6,7 @@ import { runEach } from "../../../../../bench/cli/commands/run/run-each.ts";
 import { processContext } from "../../../../../bench/cli/context.ts";
 import { Exit } from "../../../../../bench/system/usage.ts";
 import type { Result } from "../../../../../reports/model/result.ts";
-import { cli } from "../../run-cli.ts";
+import { fakeCli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-each-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -22,7 +22,7 @@ test("a claim that fails decides over an earlier one that is open, in one docume
   const context = { ...processContext([]), out: (text: string) => void (said += text) };
   const exit = await runEach(context, Object.keys(files), true, async (name, { out }) => {
     const file = path.join(dir, `${name}.yaml`);
-    const ran = await cli("run", file, "--json", "--out", path.join(dir, name));
+    const ran = await fakeCli("run", file, "--json", "--out", path.join(dir, name));
     out(ran.out);
     return ran.exit;
   });

@@ -4,7 +4,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { planDetails, planSummary } from "../../../../../bench/plan/plan-text.ts";
 import { resultSchema } from "../../../../../reports/model/result.ts";
-import { cli } from "../../run-cli.ts";
+import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
 
 const PRESETS = [
   ...[
@@ -71,7 +71,7 @@ test.each(PRESETS)("preset %s has a plan, and gives it without running anything"
 });
 
 test("a long plan is printed after a trial of its engines, which leaves nothing", async () => {
-  const ran = await cli("run", "first-look", "--dry-run", "--repeat", "2", "--out", dir);
+  const ran = await inProcessCli("run", "first-look", "--dry-run", "--repeat", "2", "--out", dir);
   expect(ran).toMatchObject({ exit: 0, out: expect.stringMatching(SUMMARY) });
   expect(ran.err).toContain("trying each engine briefly");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
@@ -80,7 +80,7 @@ test("a long plan is printed after a trial of its engines, which leaves nothing"
 test("progress says which setting a run has, as far as its label does not", async () => {
   const settings = "{name: workloada, records: 10, operations: 10, value: [100, 1KiB]}";
   const file = fileOf("values.yaml", "engine: [hashlog, 'null']", `workload: ${settings}`);
-  const { err } = await cli("run", file, "--out", path.join(dir, "values"));
+  const { err } = await fakeCli("run", file, "--out", path.join(dir, "values"));
   const ended = [...err.matchAll(/^\[\d\/4\] (.*): .* ops\/s/gm)].map(([, label]) => label);
   expect(ended.toSorted()).toEqual([
     "hashlog workloada, valueBytes 100",
@@ -181,12 +181,12 @@ test("an experiment runs once; the same again only reports, and another is refus
   expect(result.rows[0]).toMatchObject({ engineSettings: { memoryBytes: 2 ** 20 } });
   expect(fs.existsSync(path.join(out, "report.html"))).toBe(true);
 
-  const again = await cli("run", file, "--out", out, "--json");
+  const again = await fakeCli("run", file, "--out", out, "--json");
   expect(again.exit).toBe(0);
   expect(again.err).toContain("each 2 times, interleaved\n4 of them are done already\n");
   expect(JSON.parse(again.out).rows).toEqual(result.rows);
 
-  const more = await cli("run", file, "--out", out, "--repeat", "3");
+  const more = await fakeCli("run", file, "--out", out, "--repeat", "3");
   expect(more.err).toContain("each 3 times, interleaved");
   expect(more.err).toContain("4 of them are done already\n");
 
@@ -195,7 +195,7 @@ test("an experiment runs once; the same again only reports, and another is refus
     "engine: memory",
     "workload: {name: workloada, records: 50}",
   );
-  const other = await cli("run", changed, "--out", out);
+  const other = await fakeCli("run", changed, "--out", out);
   expect(other.exit).toBe(64);
   expect(other.err).toContain("holds the runs of another experiment");
 });
@@ -256,7 +256,7 @@ test("a run of lsm that waits for compactions has its model, or the reason why n
     "    {readproportion: 0, updateproportion: 1, requestdistribution: [uniform, zipfian]}}",
     "load: {waitForCompactions: true}",
   );
-  const { out } = await cli("run", file, "--out", path.join(dir, "model"), "--json");
+  const { out } = await inProcessCli("run", file, "--out", path.join(dir, "model"), "--json");
   const { rows } = resultSchema.parse(JSON.parse(out));
   expect(rows).toHaveLength(4);
   for (const { model, properties } of rows) {
