@@ -27,7 +27,7 @@ import type { Row } from "../../reports/model/result.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 
 export interface FakeOptions {
-  /** The speed of the store, which an open loop reaches only if it offers as much. Default: 1000. */
+  /** The speed of the store, which an open loop may not reach. Default: 1000. */
   readonly opsPerSec?: (run: PlannedRun) => number;
   /** The latency of every operation. Default: the time that the speed leaves each client. */
   readonly latencyNs?: (run: PlannedRun) => number;

@@ -1,4 +1,4 @@
-// Tests of commands rely on the executors of test/support/fake-executor.ts behaving as the real one.
+// Tests of commands rely on the replacement executors behaving as the real one.
 
 import fs from "node:fs";
 import path from "node:path";
