@@ -15,6 +15,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { homedir, tmpdir } from "node:os";
@@ -103,6 +104,37 @@ async function judgeCompiled(home: string): Promise<void> {
   expect(JSON.parse(judged.stdout)).toMatchObject({ failed: 0 });
 }
 
+/** Compiles and runs the program and the test of docs/library.md. */
+async function runLibraryExamples(home: string): Promise<void> {
+  const blocks = [...readText("docs/library.md").matchAll(/```ts\n([\s\S]*?)```/g)];
+  const [program, check] = blocks.map(([, code]) => {
+    return code!.replace('"workloadb"', '{ name: "workloadb", records: 100, operations: 500 }');
+  });
+  const node = (...args: string[]) => {
+    return execute(process.execPath, args, { cwd: home, env: environment() });
+  };
+  const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
+  // The project has no types of Node, so the declarations must not need them.
+  const compile = () => node(compiler, "--strict", "--noEmit", "--module", "nodenext", "bench.mts");
+  writeFileSync(join(home, "bench.mts"), program!.replace("repeat", "repaet"));
+  await expect(compile()).rejects.toMatchObject({ stdout: expect.stringContaining("repaet") });
+  writeFileSync(join(home, "bench.mts"), program!);
+  await compile();
+  const { stdout, stderr } = await node("bench.mts");
+  expect(stderr).toBe("");
+  expect(stdout.match(/^(lsm|hashlog) \d/gm)).toHaveLength(6);
+  expect(stdout).toMatch(/results\/first\/report\.html\n$/);
+
+  symlinkSync(join(ROOT, "node_modules", "vitest"), join(home, "node_modules", "vitest"));
+  const runTest = (limit: string) => {
+    writeFileSync(join(home, "limit.test.mts"), check!.replace("< 5 ms", `< ${limit}`));
+    return node(join(ROOT, "node_modules", "vitest", "vitest.mjs"), "run", "limit.test.mts");
+  };
+  await runTest("100000 s");
+  const failed = { stderr: expect.stringContaining('"verdict": "fails"') };
+  await expect(runTest("0.001 ns")).rejects.toMatchObject(failed);
+}
+
 const isInstalled = process.env.RINGBENCH_INSTALL === "1";
 const SOURCES = ["a tarball", "the address of a repository"] as const;
 
@@ -186,6 +218,12 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   test("a project by `npm init` has an engine, compiled by tsc to CommonJS", async () => {
     await judgeCompiled(home);
   });
+
+  if (source === "a tarball") {
+    test("the examples of the library compile and run, and a test fails above its limit", async () => {
+      await runLibraryExamples(home);
+    });
+  }
 
   const old = olderNode(process.env);
   test.skipIf(old === undefined)(

@@ -1,6 +1,7 @@
 // What programs hold on to: the names that the package exports, and the members of its classes.
 
 import fs from "node:fs";
+import * as bench from "../../bench/public.ts";
 import * as cluster from "../../bench/stores/cluster-public.ts";
 import * as store from "../../bench/stores/served/public.ts";
 import * as conformance from "../../engines/conformance/suite.ts";
@@ -12,8 +13,14 @@ import { readFacts } from "../tidy/read-facts.ts";
 
 /** The modules of package.json. */
 const MODULES: Readonly<Record<string, object>> = {
-  ...{ ".": main, "./cluster": cluster, "./conformance": conformance },
-  ...{ "./level": level, "./lsm": lsm, "./store": store, "./random": random },
+  ".": main,
+  "./bench": bench,
+  "./cluster": cluster,
+  "./conformance": conformance,
+  "./level": level,
+  "./lsm": lsm,
+  "./store": store,
+  "./random": random,
 };
 
 export interface Exports {

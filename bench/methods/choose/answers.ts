@@ -36,6 +36,11 @@ export interface Answered {
   readonly file?: string | undefined;
 }
 
+/** Whether nothing could be measured for the answer: no engine, or with `--try` not the defaults. */
+export function hasFailed({ tuning, isAllFailed }: Answered): boolean {
+  return tuning === undefined ? isAllFailed === true : tuning.verdict === "failed";
+}
+
 /** `value 400, clients 16`; empty for an answer alone. */
 export function formatName({ factors }: Pick<Question, "factors">): string {
   return factorsText(factors);

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import { isOpen } from "../../../../reports/text/choice-sentences.ts";
-import type { Answered } from "../../../methods/choose/answers.ts";
+import { type Answered, hasFailed } from "../../../methods/choose/answers.ts";
 import {
   type ChooseDetails,
   type ChooseOptions,
@@ -72,16 +72,16 @@ function printOutcome(context: CliContext, outcome: Outcome<ChooseDetails>, isJs
   return Math.max(isAllAnswered ? Exit.ok : Exit.cannotTell, ...answers.map(findExit)) as Exit;
 }
 
-function findExit({ choice: { answer, rows }, tuning, isAllFailed }: Answered): Exit {
-  if (tuning !== undefined) return findTuningExit(tuning);
-  if (isAllFailed) return Exit.failed;
+function findExit(answered: Answered): Exit {
+  if (hasFailed(answered)) return Exit.failed;
+  if (answered.tuning !== undefined) return findTuningExit(answered.tuning);
+  const { answer, rows } = answered.choice;
   if (answer.engines.length > 0) return Exit.ok;
   const isBroken = rows.some(({ misses }) => misses !== undefined) && !rows.some(isOpen);
   return isBroken ? Exit.bad : Exit.cannotTell;
 }
 
 function findTuningExit(tuning: Tuning): Exit {
-  if (tuning.verdict === "failed") return Exit.failed;
   if (tuning.verdict === "not-compared") return Exit.cannotTell;
   const chosen = chosenOf(tuning);
   if (chosen.misses !== undefined) return Exit.bad;

@@ -8,13 +8,12 @@ import path from "node:path";
 import readline from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
+import type { ExperimentSpec } from "../../../bench/public.ts";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { isAlive, listDescendants, listReapers } from "../../support/process-tree.ts";
-import { clusterOf, runOf } from "./runs.ts";
 
 const CALLER = new URL("./caller.ts", import.meta.url);
-const REGISTRY = new URL("../../../engines/registry.ts", import.meta.url);
+const POLICY = new URL("../../../docs/examples/tiny-policy.ts", import.meta.url);
 
 let dir: string;
 
@@ -26,16 +25,29 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function planRun(target: PlannedRun["target"], changes: Partial<PlannedRun>, seconds?: number) {
-  const shape = clusterOf(1, 1, { nodes: { dc1: 2 }, replicas: { dc1: 2 } });
-  const { cluster, ...run } = runOf(shape, { target, clients: 2, ...changes });
-  const length = seconds === undefined ? { operations: 50 } : { operations: 0, seconds };
-  const workload = { ...run.workload, name: "workloadc", records: 50, ...length };
-  return { ...run, workload, ...(target !== "engine" && { cluster }) };
+type Target = "engine" | "sim" | "processes";
+
+function createSpec(
+  target: Target,
+  changes: Partial<ExperimentSpec>,
+  time?: string,
+): ExperimentSpec {
+  return {
+    target,
+    engine: "memory",
+    workload: {
+      name: "workloadc",
+      records: 50,
+      ...(time === undefined ? { operations: 50 } : { time }),
+    },
+    load: { clients: 2 },
+    ...(target !== "engine" && { cluster: { nodes: 2 } }),
+    ...changes,
+  };
 }
 
-function startCaller(run: object, flags = [fileURLToPath(CALLER)], env: object = {}) {
-  const child = spawn(process.execPath, [...flags, JSON.stringify(run)], {
+function startCaller(spec: ExperimentSpec, flags = [fileURLToPath(CALLER)], env: object = {}) {
+  const child = spawn(process.execPath, [...flags, JSON.stringify(spec)], {
     cwd: dir,
     env: { ...process.env, ...env },
   });
@@ -45,7 +57,7 @@ function startCaller(run: object, flags = [fileURLToPath(CALLER)], env: object =
   const measuring = Promise.withResolvers<void>();
   readline.createInterface(child.stdout).on("line", (line) => {
     lines.push(line);
-    if (line === '{"isTimed":true}') measuring.resolve();
+    if (line === '{"isMeasured":true}') measuring.resolve();
   });
   const ended = once(child, "close").then(([code, signal]) => ({ code, signal, stderr, lines }));
   const failed = async () => expect.fail(`it ended early: ${(await ended).stderr}`);
@@ -63,8 +75,8 @@ function listGroups(caller: number, pids: readonly number[]): string[] {
 
 type End = "SIGINT" | "SIGKILL" | "abort";
 
-async function expectNothingLeft(run: object, end: End, groupCount = 0): Promise<void> {
-  const { child, ended, untilMeasuring } = startCaller(run);
+async function expectNothingLeft(spec: ExperimentSpec, end: End, groupCount = 0): Promise<void> {
+  const { child, ended, untilMeasuring } = startCaller(spec);
   await untilMeasuring();
   const started = listDescendants(child.pid!);
   const reapers = listReapers(child.pid!);
@@ -77,6 +89,7 @@ async function expectNothingLeft(run: object, end: End, groupCount = 0): Promise
   if (end === "abort") {
     child.stdin.end();
     expect(await ended).toMatchObject({ code: 0, stderr: "" });
+    expect(JSON.parse((await ended).lines.at(-1)!).partial).toBe(true);
   } else {
     // Suspended workers cannot notice by themselves that the caller has died.
     for (const pid of workers) process.kill(pid, "SIGSTOP");
@@ -88,37 +101,41 @@ async function expectNothingLeft(run: object, end: End, groupCount = 0): Promise
   expect(groups.filter(fs.existsSync)).toEqual([]);
 }
 
-const HOUR_SECONDS = 3600;
 const ENDS = ["SIGINT", "SIGKILL", "abort"] as const;
 
 describe.runIf(fs.existsSync("/proc/self/stat"))("nothing is left (needs /proc)", () => {
   test.each(ENDS)("of an engine after %s", async (end) => {
-    await expectNothingLeft(planRun("engine", {}, HOUR_SECONDS), end);
+    await expectNothingLeft(createSpec("engine", {}, "1h"), end);
   });
 
   test.runIf(canLimitMemory()).each(ENDS)(
     "of a memory limit after %s (needs control groups)",
     async (end) => {
-      await expectNothingLeft(planRun("engine", { memoryBytes: 2 ** 29 }, HOUR_SECONDS), end, 1);
+      await expectNothingLeft(createSpec("engine", { memory: "512MiB" }, "1h"), end, 1);
     },
   );
 
   test("of nodes and local agents after SIGINT", async () => {
-    await expectNothingLeft(planRun("processes", { cores: 2 }, HOUR_SECONDS), "SIGINT");
+    await expectNothingLeft(
+      createSpec("processes", { load: { clients: 2, cores: 2 } }, "1h"),
+      "SIGINT",
+    );
   });
 });
 
-/** Writes an engine that prints when it is loaded, and returns its path. */
-function writeEngine(): string {
-  const file = path.join(dir, "engine.mjs");
+/** Returns `lsm` with a compaction policy that prints when a worker loads it. */
+function createTalkingEngine() {
+  const compaction = path.join(dir, "policy.mjs");
   const code = `
-    import { loadEngine } from "${REGISTRY}";
-    console.log("flags:", process.execArgv.length);
-    console.log("second line");
-    console.error(process.env.GLIBC_TUNABLES ?? "no tunables");
-    export default { ...(await loadEngine("memory")), name: "talking" };`;
-  fs.writeFileSync(file, code);
-  return file;
+    import { isMainThread } from "node:worker_threads";
+    export * from "${POLICY}";
+    if (!isMainThread || process.send !== undefined) {
+      console.log("flags:", process.execArgv.length);
+      console.log("second line");
+      console.error(process.env.GLIBC_TUNABLES ?? "no tunables");
+    }`;
+  fs.writeFileSync(compaction, code);
+  return { name: "lsm", compaction };
 }
 
 test.each([
@@ -134,7 +151,11 @@ test.each([
       // `node --watch` sets this variable.
       WATCH_REPORT_DEPENDENCIES: "1",
     };
-    const { ended } = startCaller(planRun(target, { engine: writeEngine() }), flags, env);
+    const { ended } = startCaller(
+      createSpec(target, { engine: createTalkingEngine() }),
+      flags,
+      env,
+    );
     const { code, stderr, lines } = await ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     const events = lines.map((line) => JSON.parse(line));
@@ -142,6 +163,6 @@ test.each([
       events.flatMap(({ stream, text }) => (stream === name ? text : []));
     expect(read("stdout").join("")).toBe("flags: 0\nsecond line\n");
     expect(read("stderr").join("")).toBe(`${tunables}\n`);
-    expect(events.at(-1)).toHaveProperty("engine");
+    expect(events.at(-1)).toEqual({ partial: false, rows: 1 });
   },
 );

@@ -1,0 +1,151 @@
+// Connects a benchmark to a program, as cli/terminal/measuring.ts connects it to a terminal.
+//
+//  I1. Benchmarks of one thread run one after the other, since they would slow each other down.
+//  I2. A call rejects where the command would exit with 64 or 70, and only there.
+
+import { EngineError } from "../../engines/errors.ts";
+import { systemClock } from "../../engines/storage/machine.ts";
+import { nodeProblem } from "../../engines/storage/node-version.ts";
+import { findPlatformProblem } from "../../engines/storage/platform.ts";
+import { unknownName } from "../../workloads/nearest.ts";
+import { systemTimer } from "../measure/timer.ts";
+import type { ExperimentRun } from "../plan/plan.ts";
+import type { Method } from "../run/benchmark.ts";
+import type { BenchContext } from "../run/context.ts";
+import type { BenchEvent } from "../run/events.ts";
+import { describeFailedRows } from "../run/failed-rows.ts";
+import { type Outcome, planBenchmark, runBenchmark } from "../run/lifecycle.ts";
+import { type Field, specName } from "../spec/fields.ts";
+import { checkCanLimitMemory } from "../system/memory-group.ts";
+import { Exit } from "../system/usage.ts";
+import { BenchError, createUsageError } from "./error.ts";
+import { translateError } from "./translate-error.ts";
+
+const OPTION_TYPES = {
+  signal: "object",
+  onEvent: "function",
+  out: "string",
+  dir: "string",
+  keep: "string",
+  allowCommands: "boolean",
+} as const;
+
+type OptionName = keyof typeof OPTION_TYPES;
+
+interface Options {
+  readonly signal?: AbortSignal | undefined;
+  readonly onEvent?: ((event: BenchEvent) => void) | undefined;
+  readonly out?: string | undefined;
+}
+
+/** Settles when all calls so far have ended. */
+let queue: Promise<unknown> = Promise.resolve();
+
+export class Call {
+  readonly #options: Options;
+  readonly #names: readonly string[];
+  /** Aborted, with the error as its reason, if `onEvent` throws. */
+  readonly #listenerFailure = new AbortController();
+
+  /** Throws BenchError for wrong options. @param extra those that not every function has */
+  constructor(options: Options, extra: readonly OptionName[], fields: readonly Field[] = []) {
+    const known: readonly OptionName[] = ["signal", "onEvent", "out", "dir", ...extra];
+    checkOptions(options, known);
+    this.#options = options;
+    this.#names = [...known, ...fields.map(specName)];
+  }
+
+  /** @param describeFailure returns why an outcome is a failure; by default any failed row is */
+  async measure<Details>(
+    method: Method<Details>,
+    describeFailure = ({ result }: Outcome<Details>) => describeFailedRows(result),
+  ): Promise<Outcome<Details>> {
+    const outcome = await this.#enqueue((context) => runBenchmark(method, context));
+    const { result, failures, isInterrupted } = outcome;
+    if (failures.length > 0) throw translateError(failures[0], this.#names, result);
+    const reason = isInterrupted ? undefined : describeFailure(outcome);
+    if (reason === undefined) return outcome;
+    throw new BenchError(reason, { code: "RUN_FAILED", exitCode: Exit.failed, result });
+  }
+
+  plan(method: Method<unknown>) {
+    return this.#enqueue((context) => {
+      return planBenchmark(method, context, async ({ runs, leftOut }, describe) => ({
+        runs: (runs as readonly ExperimentRun[]).map((run) => {
+          const { engine, workload, target, repeat, factors } = run;
+          return { engine, workload: workload.name, target, repeat, factors };
+        }),
+        leftOut,
+        estimatedMs: (await describe()).estimatedMs,
+      }));
+    });
+  }
+
+  async #enqueue<T>(work: (context: BenchContext) => Promise<T>): Promise<T> {
+    const { signal: listenerFailure } = this.#listenerFailure;
+    const signal = AbortSignal.any([listenerFailure, this.#options.signal ?? []].flat());
+    const earlier = queue;
+    // A call that is aborted measures nothing, so it need not wait for its turn.
+    const done = waitUnlessAborted(earlier, signal).then(() => {
+      checkPlatform();
+      return work(this.#createContext(signal));
+    });
+    queue = Promise.allSettled([earlier, done]).then(() => {});
+    const value = await done.catch((error: unknown) => {
+      listenerFailure.throwIfAborted();
+      throw translateError(error, this.#names);
+    });
+    listenerFailure.throwIfAborted();
+    return value;
+  }
+
+  #createContext(signal: AbortSignal): BenchContext {
+    const { onEvent, out } = this.#options;
+    const failure = this.#listenerFailure;
+    return {
+      clock: systemClock,
+      timer: systemTimer,
+      signal,
+      out,
+      // The result has its spec, so this command repeats it.
+      argv: ["run", "result.json"],
+      allowMemoryLimits: async () => checkCanLimitMemory(),
+      emit: (event) => {
+        try {
+          if (!failure.signal.aborted) onEvent?.(event);
+        } catch (error) {
+          failure.abort(error);
+        }
+      },
+    };
+  }
+}
+
+function checkOptions(options: unknown, known: readonly OptionName[]): void {
+  if (typeof options !== "object" || options === null) {
+    throw createUsageError("the options must be an object, such as { signal, onEvent }");
+  }
+  for (const [name, value] of Object.entries(options)) {
+    const option = known.find((each) => each === name);
+    if (option === undefined) throw createUsageError(unknownName("option", name, known));
+    if (value === undefined) continue;
+    if (option === "signal" && !(value instanceof AbortSignal)) {
+      throw createUsageError("the option signal must be an AbortSignal, such as controller.signal");
+    }
+    const type = OPTION_TYPES[option];
+    if (typeof value !== type) throw createUsageError(`the option ${name} must be a ${type}`);
+  }
+}
+
+function checkPlatform(): void {
+  const problem = findPlatformProblem(process.platform) ?? nodeProblem(process.versions.node);
+  if (problem !== undefined) throw new EngineError("ENGINE_UNAVAILABLE", problem);
+}
+
+function waitUnlessAborted(promise: Promise<unknown>, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    signal.addEventListener("abort", () => resolve(), { once: true });
+    void promise.then(() => resolve());
+  });
+}

@@ -1,0 +1,75 @@
+// Gives programs the verdicts of a report as data. It has no rule of its own.
+
+import { measuredOf } from "../../reports/analysis/computed.ts";
+import { comparisonSets, labelResults, subjectsOf } from "../../reports/analysis/groups.ts";
+import { type SetVerdict, setVerdict } from "../../reports/analysis/verdict.ts";
+import type { Result } from "../../reports/model/result.ts";
+import { createUsageError } from "./error.ts";
+import { listResults } from "./results.ts";
+
+/** The stores that ran one benchmark under the same conditions. */
+export interface Comparison {
+  readonly benchmark: string;
+  /** Durability, clients, records and load, in words. */
+  readonly conditions: string;
+  /** What ranks the stores: `p99` at a given rate, otherwise the throughput. */
+  readonly metric: string;
+  /** The store that is better than each other one. It is absent if the runs do not show one. */
+  readonly winner?: string;
+  /** The places from the best, each with one or more stores. It is empty if nothing is ranked. */
+  readonly ranking: readonly (readonly { readonly name: string; readonly median: number }[])[];
+  /** Each pair of ranked stores, with `a` before `b` in the ranking. */
+  readonly pairs: readonly {
+    readonly a: string;
+    readonly b: string;
+    /** Of `a` against `b`. `inconclusive` does not mean that they are equal. */
+    readonly verdict: "better" | "worse" | "equivalent" | "inconclusive";
+    /** The metric of `a` divided by that of `b`. */
+    readonly ratio: number;
+    /** The confidence interval of the ratio. */
+    readonly interval: readonly [low: number, high: number];
+    /** The number of runs of each that would probably decide an inconclusive pair. */
+    readonly runsNeeded?: number;
+  }[];
+  /** The verdict in sentences, with its assumptions, or the reason why there is none. */
+  readonly text: string;
+}
+
+/**
+ * Ranks the stores of one or several results, as their report does. A ranking needs three runs of
+ * each store. The probability of a false verdict is 5 % for each comparison.
+ *
+ * @throws BenchError for a result of `choose` or `start`, which has its verdicts in `choices`
+ */
+export function compare(results: Result | readonly Result[]): Comparison[] {
+  const measured = listResults(results).map(measuredOf);
+  if (measured.length === 1 && Object.keys(measured[0]!.choices ?? {}).length > 0) {
+    // Their runs end once they are decisive, which the test for a fixed number does not allow for.
+    throw createUsageError("this result of choose or start has its own verdicts: read `choices`");
+  }
+  const sets = comparisonSets(measured, subjectsOf(measured, labelResults(measured)));
+  return sets.map((set) => toComparison(setVerdict(set)));
+}
+
+function toComparison({ set, metric, places, text, compare }: SetVerdict): Comparison {
+  const groups = places.flat().map(({ group }) => group);
+  const pairs = groups.flatMap((a, i) => {
+    return groups.slice(i + 1).map((b) => {
+      const { runs: _, ...compared } = compare(a, b)!;
+      return { a: a.subject.name, b: b.subject.name, ...compared };
+    });
+  });
+  const ranking = places.map((place) => {
+    return place.map(({ group, figure }) => ({ name: group.subject.name, median: figure.median }));
+  });
+  const [first = []] = ranking;
+  return {
+    benchmark: set.benchmark,
+    conditions: set.conditions,
+    metric: metric.name,
+    ...(first.length === 1 && { winner: first[0]!.name }),
+    ranking,
+    pairs,
+    text: text.replaceAll("\u202f", " "),
+  };
+}

@@ -1,0 +1,55 @@
+// Reads the object of a program as an experiment, with the parser and the checks of a file.
+
+import {
+  type ExperimentDetails,
+  type ExperimentOptions,
+  prepareExperiment,
+} from "../methods/experiment/method.ts";
+import type { Method } from "../run/benchmark.ts";
+import { parseExperiment } from "../spec/experiment-file.ts";
+import { inFile } from "../spec/experiment-input.ts";
+import { UsageError } from "../system/usage.ts";
+
+export function createMethod(
+  spec: unknown,
+  { dir, keep, allowCommands }: Pick<ExperimentOptions, "dir" | "keep" | "allowCommands">,
+): Method<ExperimentDetails> {
+  return async (session) => {
+    const experiment = await inFile(undefined, () => parseExperiment(serialize(spec)));
+    const options = { title: "Experiment", dir, keep, allowCommands };
+    return prepareExperiment(experiment, options, session);
+  };
+}
+
+/** JSON is a subset of YAML. Throws UsageError for values that JSON would drop or change. */
+function serialize(spec: unknown): string {
+  if (!isPlainObject(spec)) {
+    throw new UsageError('the spec must be an object, such as { workload: "workloada" }');
+  }
+  checkValue(spec, "", []);
+  return JSON.stringify(spec, null, 2);
+}
+
+function checkValue(value: unknown, path: string, parents: readonly unknown[]): void {
+  if (typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
+  if (parents.includes(value)) throw new UsageError(`${path}: it contains itself`);
+  const within = [...parents, value];
+  if (Array.isArray(value)) {
+    for (const [i, each] of value.entries()) checkValue(each, `${path}[${i}]`, within);
+  } else if (isPlainObject(value)) {
+    for (const [name, each] of Object.entries(value)) {
+      if (each !== undefined) checkValue(each, path === "" ? name : `${path}.${name}`, within);
+    }
+  } else {
+    const isNamed = value === null || value === undefined || typeof value === "number";
+    const found = isNamed ? String(value) : `this ${typeof value}`;
+    // Engines run in processes of their own, which no function or instance can reach.
+    const hint = /(^|\.)engine\b/.test(path) ? "; an engine of your own is given by its path" : "";
+    throw new UsageError(`${path}: ${found} is not a text, a number, a list or settings${hint}`);
+  }
+}
+
+/** The tag also recognizes objects of another realm, as test runners make them. */
+function isPlainObject(value: unknown): value is object {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}

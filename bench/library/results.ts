@@ -1,0 +1,61 @@
+// Reads results, and writes their reports.
+
+import type { Result } from "../../reports/model/result.ts";
+import { createUsageError } from "./error.ts";
+
+/**
+ * Reads the result of any release and any measuring command.
+ *
+ * @param path a `result.json`, or its folder
+ * @throws BenchError if there is none, or if it is damaged
+ */
+export function readResult(path: string): Promise<Result> {
+  return translateErrors(async () => {
+    if (typeof path !== "string") throw createUsageError("readResult needs a path");
+    const { parseAnyResult } = await import("../../reports/model/published.ts");
+    const { resultFile } = await import("../system/folders.ts");
+    const { readInput } = await import("../system/input-file.ts");
+    const file = resultFile(path);
+    return parseAnyResult(readInput(file), file);
+  });
+}
+
+/**
+ * Writes the page, the JSON and the CSV files of a report, as `ringbench report` does. The files of
+ * an earlier report in the folder are replaced. Resolves to the path of the page.
+ *
+ * @param results several are compared in one report
+ * @throws BenchError if the folder cannot be written
+ */
+export function writeReport(results: Result | readonly Result[], dir: string): Promise<string> {
+  return translateErrors(async () => {
+    const stored = listResults(results);
+    if (typeof dir !== "string" || dir === "") {
+      throw createUsageError("writeReport needs a folder as its second argument");
+    }
+    const { updateClaims } = await import("../methods/claims/evaluate.ts");
+    const { saveReport } = await import("../run/save-report.ts");
+    const { checkFolder } = await import("../system/folders.ts");
+    checkFolder("the folder", dir);
+    return saveReport(dir, stored, stored.map(updateClaims));
+  });
+}
+
+/** Throws BenchError unless it is a result, or a list with at least one. */
+export function listResults(given: Result | readonly Result[]): readonly Result[] {
+  const results = [given].flat() as (Result | undefined)[];
+  const isResult = (each: Result | undefined) => Array.isArray(each?.rows) && "environment" in each;
+  if (results.length > 0 && results.every(isResult)) return results as Result[];
+  const hint =
+    "await `run` or `readResult`, or take `result` from the value of `choose` or `quorum`";
+  throw createUsageError(`the first argument must be a result, or a list of them: ${hint}`);
+}
+
+async function translateErrors<T>(work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    const { translateError } = await import("./translate-error.ts");
+    throw translateError(error, ["out"]);
+  }
+}

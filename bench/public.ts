@@ -1,0 +1,20 @@
+// `ringbench/bench`: runs benchmarks from a program. docs/library.md is its manual.
+
+export type { ChooseDocument } from "../reports/model/choose.ts";
+export type { QuorumDocument } from "../reports/model/quorum.ts";
+export type { Result, Row } from "../reports/model/result.ts";
+export {
+  type Answered,
+  type BenchOptions,
+  choose,
+  type Plan,
+  plan,
+  quorum,
+  type RunOptions,
+  run,
+} from "./library/benchmarks.ts";
+export { type Comparison, compare } from "./library/compare.ts";
+export { BenchError } from "./library/error.ts";
+export { readResult, writeReport } from "./library/results.ts";
+export type { ChooseSpec, ExperimentSpec, QuorumSpec } from "./library/spec-types.ts";
+export type { BenchEvent } from "./run/events.ts";

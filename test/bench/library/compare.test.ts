@@ -1,0 +1,52 @@
+import { expect, test } from "vitest";
+import { compare, type Result } from "../../../bench/public.ts";
+import { makeResult, makeRow } from "../../reports/fixture.ts";
+
+function createResult(rates: Readonly<Record<string, readonly number[]>>): Result {
+  const rows = Object.entries(rates).flatMap(([engine, each]) => {
+    return each.map((opsPerSec, i) => makeRow({ engine, run: i + 1, opsPerSec }));
+  });
+  return makeResult(rows);
+}
+
+test("a clear lead is a winner, with its ratio and interval", () => {
+  const [comparison, ...others] = compare(createResult({ a: [100, 101, 99], b: [200, 203, 198] }));
+  expect(others).toEqual([]);
+  expect(comparison).toMatchObject({
+    benchmark: "workloada",
+    metric: "opsPerSec",
+    winner: "b",
+    ranking: [[{ name: "b", median: 200 }], [{ name: "a", median: 100 }]],
+    pairs: [{ a: "b", b: "a", verdict: "better", ratio: expect.closeTo(2, 1) }],
+  });
+  const [low, high] = comparison!.pairs[0]!.interval;
+  expect([low > 1.9, high < 2.1]).toEqual([true, true]);
+  expect(comparison!.text).toMatch(/^b was fastest: 200 ops\/s/);
+});
+
+test.each([
+  ["inconclusive", [80, 150, 120]],
+  ["equivalent", [100.5, 101.4, 99.6]],
+])("there is no winner if the pair is %s", (verdict, b) => {
+  const [comparison] = compare(createResult({ a: [100, 101, 99], b }));
+  expect(comparison).not.toHaveProperty("winner");
+  expect(comparison!.ranking).toHaveLength(1);
+  expect(comparison!.pairs.map((pair) => pair.verdict)).toEqual([verdict]);
+});
+
+test("two runs rank nothing, however far apart they are", () => {
+  const [comparison] = compare(createResult({ a: [100, 101], b: [900, 901] }));
+  expect(comparison).not.toHaveProperty("winner");
+  expect(comparison).toMatchObject({ ranking: [], pairs: [] });
+  expect(comparison!.text).toContain("A ranking needs 3 runs");
+});
+
+test("a comparison of two results states that their runs were not interleaved", () => {
+  const results = [createResult({ a: [100, 101, 99] }), createResult({ b: [200, 203, 198] })];
+  expect(compare(results)[0]!.text).toContain("were not interleaved");
+});
+
+test("a result of choose keeps its own verdict", () => {
+  const result = { ...createResult({ a: [1, 1, 1] }), choices: { mix: {} as never } };
+  expect(() => compare(result)).toThrow("read `choices`");
+});

@@ -1,0 +1,212 @@
+// `ringbench/bench` inside a Vitest test, with real processes.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import {
+  BenchError,
+  type BenchEvent,
+  choose,
+  type ExperimentSpec,
+  plan,
+  quorum,
+  type Row,
+  readResult,
+  run,
+  writeReport,
+} from "../../../bench/public.ts";
+import { changedEngine } from "../../support/changed-engine.ts";
+import { cli } from "../cli/run-cli.ts";
+
+let dir: string;
+
+beforeEach(() => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-library-"));
+});
+
+afterEach(() => {
+  fs.rmSync(dir, { recursive: true, force: true });
+});
+
+const WORKLOAD = { name: "workloadb", records: 50, operations: 200 } as const;
+const SPEC = { engine: ["lsm", "hashlog"], workload: WORKLOAD } as const;
+/** Needs no process, and ends at once. */
+const IN_PROCESS = { target: "process", engine: "memory", workload: WORKLOAD, repeat: 3 } as const;
+
+function describeRow({ engine, benchmark, run, factors, operations, perOperation }: Row) {
+  const counts = perOperation.map(({ operation, count }) => [operation, count]);
+  return { engine, benchmark, run, factors, operations, counts };
+}
+
+async function catchError(work: Promise<unknown>): Promise<BenchError> {
+  const error = await work.then(
+    () => expect.fail("it has resolved"),
+    (reason: unknown) => reason,
+  );
+  expect(error).toBeInstanceOf(BenchError);
+  return error as BenchError;
+}
+
+test("an experiment has the rows and the spec of the command, and leaves its caller as it was", async () => {
+  const snapshot = () => ({
+    env: { ...process.env },
+    listeners: ["SIGINT", "SIGTERM", "SIGHUP"].map((name) => process.listenerCount(name)),
+  });
+  const before = snapshot();
+  const events: BenchEvent[] = [];
+  const onEvent = (event: BenchEvent) => {
+    events.push(event);
+    expect(snapshot()).toEqual(before);
+  };
+  const result = await run(SPEC, { dir, onEvent });
+  expect(fs.readdirSync(dir)).toEqual([]);
+  const rows = events.flatMap((event) => (event.type === "row" ? [event.row] : []));
+  expect(new Set(rows)).toEqual(new Set(result.rows));
+  expect(events).toContainEqual({ type: "plan", runs: 2 });
+
+  const file = path.join(dir, "same.yaml");
+  fs.writeFileSync(file, JSON.stringify(SPEC));
+  const { out } = await cli("run", file, "--json", "--out", path.join(dir, "command"));
+  const expected = JSON.parse(out);
+  expect(result.rows.map(describeRow)).toEqual(expected.rows.map(describeRow));
+  expect(result.rows).toHaveLength(2);
+  expect(result.experiment).toEqual(expected.experiment);
+});
+
+test("a report can be read again, and the command repeats its result", async () => {
+  const result = await run({ ...IN_PROCESS, repeat: 1 }, { dir });
+  const folder = path.join(dir, "report");
+  expect(await writeReport(result, folder)).toBe(path.join(folder, "report.html"));
+  expect(await readResult(folder)).toEqual(JSON.parse(JSON.stringify(result)));
+  const { out } = await cli("run", folder, "--json", "--out", path.join(dir, "again"));
+  expect(JSON.parse(out).rows.map(describeRow)).toEqual(result.rows.map(describeRow));
+});
+
+test.each([
+  [
+    { workload: "workloada", repaet: 3 },
+    'repaet: unknown setting "repaet"; the nearest is "repeat"',
+  ],
+  [{ workload: "workloada", load: { clients: [1, 0] } }, "load.clients[1]: 0 must be at least 1"],
+  [{ workload: { name: "workloada", record: 1 } }, /^workload\.record: .* nearest is "records"/],
+  [{ workload: "workloada", engine: ["lsm", "hashlg"] }, /^engine\[1\]: .* nearest is "hashlog"/],
+  [{ workload: "worklaoda" }, /^workload: .* nearest is "workloada"/],
+  [{ workload: "workloada", parts: { a: { cache: "big" } } }, /^parts\.a\.cache: "big" is not/],
+  [{ workload: "workloada", claims: ["lsm p98x < 1 ms"] }, /^claims\[0\]: /],
+  [{ workload: "workloada", repeat: Number.NaN }, "repeat: NaN is not a text, a number"],
+  [{ workload: "workloada", engine: { name: "a", open() {} } }, /^engine\.open: .* by its path$/],
+  [{}, 'setting "workload" is missing'],
+  ["quorum", "the spec must be an object"],
+])("the wrong spec %j is refused before anything runs", async (spec, message) => {
+  const events: BenchEvent[] = [];
+  const options = { dir, onEvent: (event: BenchEvent) => void events.push(event) };
+  const error = await catchError(run(spec as ExperimentSpec, options));
+  expect(error.message).toMatch(message);
+  expect(error).toMatchObject({ code: "USAGE", exitCode: 64 });
+  expect([events, fs.readdirSync(dir)]).toEqual([[], []]);
+});
+
+test.each([
+  [() => run(SPEC, { singal: undefined } as object), 'the nearest is "signal"'],
+  [() => run(SPEC, { signal: new AbortController() } as object), "must be an AbortSignal"],
+  [() => choose({ enignes: "lsm" } as object), /^enignes: .* the nearest is "engines"/],
+  [() => choose({ scanLength: 0, scans: "5%" }, { dir }), /^`scanLength`/],
+  [() => choose({ try: "yes" } as object), "try: expected true or false"],
+  [() => quorum({ n: 10 }), /^`n`/],
+  [() => readResult(dir), "there is no result.json"],
+  [() => writeReport(Promise.resolve() as never, dir), "must be a result"],
+])("a wrong argument is refused with its name: %#", async (call, message) => {
+  const error = await catchError(call());
+  expect(error.message).toMatch(message);
+  expect(error.code).toBe("USAGE");
+});
+
+test("commands as faults need the option, which the error names", async () => {
+  const faults = [{ kind: "command", at: "1ms", run: ["true"] }] as const;
+  const error = await catchError(run({ ...IN_PROCESS, target: "processes", faults }, { dir }));
+  expect(error.message).toContain("give `allowCommands`");
+});
+
+test("a damaged result has the code of the command line", async () => {
+  fs.writeFileSync(path.join(dir, "result.json"), "{");
+  expect(await catchError(readResult(dir))).toMatchObject({ code: "REPORT_JSON", exitCode: 70 });
+});
+
+test("a run that fails rejects with the rows of all runs", async () => {
+  const engine = changedEngine(
+    dir,
+    "dying",
+    `{ async open(options) {
+      const engine = await memoryModule.open(options);
+      engine.get = () => process.exit(3);
+      return engine;
+    } }`,
+  );
+  const error = await catchError(run({ ...SPEC, engine: ["memory", engine] }, { dir }));
+  expect(error).toMatchObject({ code: "RUN_FAILED", exitCode: 70 });
+  expect(error.result!.rows.map(({ failure }) => failure !== undefined)).toEqual([false, true]);
+  expect(Object.keys(error)).not.toContain("result");
+});
+
+test("an aborted experiment is partial, and continues in the same folder", async () => {
+  const out = path.join(dir, "out");
+  const controller = new AbortController();
+  const onEvent = ({ type }: BenchEvent) => type === "row" && controller.abort();
+  const first = await run(IN_PROCESS, { out, signal: controller.signal, onEvent });
+  expect([first.partial, first.rows.length]).toEqual([true, 1]);
+  const second = await run(IN_PROCESS, { out });
+  expect([second.partial, second.rows.length]).toEqual([false, 3]);
+  expect(second.rows[0]!.elapsedNs).toBe(first.rows[0]!.elapsedNs);
+  expect((await readResult(out)).rows).toHaveLength(3);
+});
+
+test("concurrent calls take turns, and one that is aborted does not wait", async () => {
+  const order: string[] = [];
+  const start = async (name: string, signal?: AbortSignal) => {
+    const onEvent = ({ type }: BenchEvent) => type === "row" && order.push(name);
+    const { rows, partial } = await run(IN_PROCESS, { dir, onEvent, signal });
+    order.push(`${name} ${partial ? "partial" : "complete"} with ${rows.length}`);
+  };
+  await Promise.all([start("a"), start("b"), start("c", AbortSignal.abort())]);
+  expect(order.filter((name) => name.length === 1).join("")).toBe("aaabbb");
+  expect(order.indexOf("c partial with 0")).toBeLessThan(order.indexOf("b"));
+  expect(order).toContain("c partial with 0");
+  expect(order.at(-1)).toBe("b complete with 3");
+});
+
+test("an error of the listener ends the benchmark, and is the error of the call", async () => {
+  const planted = new Error("planted");
+  let rows = 0;
+  const onEvent = ({ type }: BenchEvent) => {
+    if (type === "row" && ++rows === 1) throw planted;
+  };
+  await expect(run(IN_PROCESS, { dir, onEvent })).rejects.toBe(planted);
+  expect([rows, fs.readdirSync(dir)]).toEqual([1, []]);
+});
+
+test("a plan lists the runs without measuring them", async () => {
+  const { runs, leftOut, estimatedMs } = await plan({ ...SPEC, repeat: 2 }, { dir });
+  const names = runs.map(({ engine, workload, repeat }) => `${repeat} ${engine} ${workload}`);
+  expect(names.toSorted()).toEqual(
+    ["1 hashlog", "1 lsm", "2 hashlog", "2 lsm"].map((name) => `${name} workloadb`),
+  );
+  expect(estimatedMs).toBeGreaterThan(0);
+  expect([leftOut, fs.readdirSync(dir)]).toEqual([[], []]);
+});
+
+test("quorum gives the document of the command", async () => {
+  const { answer, result } = await quorum({ n: 2, operations: 200, records: 20, p99: "1s" });
+  const args = ["--n", "2", "--operations", "200", "--records", "20", "--p99", "1s", "--json"];
+  const expected = JSON.parse((await cli("quorum", ...args)).out);
+  expect(JSON.parse(JSON.stringify(answer))).toEqual(expected);
+  expect(result.rows).toHaveLength(4);
+});
+
+test("choose answers, and its result records the spec", async () => {
+  const spec = { engines: ["memory"], reads: "100%", data: "100KB", seconds: 1 } as const;
+  const { answer, result } = await choose(spec, { dir });
+  expect(answer).toMatchObject({ answer: { engines: ["memory"] } });
+  expect(result.experiment).toMatchObject({ choose: { engines: "memory", reads: "100%" } });
+  expect(fs.readdirSync(dir)).toEqual([]);
+});

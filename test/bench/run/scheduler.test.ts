@@ -1,0 +1,120 @@
+import { expect, test } from "vitest";
+import { Journal } from "../../../bench/run/journal.ts";
+import { type RoundsDone, Scheduler, stopAfter, type Trial } from "../../../bench/run/scheduler.ts";
+import { turn } from "../../../engines/storage/machine.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { ENVIRONMENT, makeRow } from "../../reports/fixture.ts";
+
+const DIR = "/out";
+const ROW = makeRow({ intervals: 1, warmupIntervals: 0 });
+const SPEC = { engines: { repeat: "2" } };
+
+function setUp(journal?: Journal) {
+  const controller = new AbortController();
+  const log: string[] = [];
+  let nowNs = 0;
+  const scheduler = new Scheduler({
+    journal,
+    signal: controller.signal,
+    clock: { now: () => nowNs },
+    emit: () => {},
+    probe: () => expect.fail("nothing is estimated"),
+    virtualAtOnce: 1,
+    findCapacityBytes: () => 0,
+  });
+  /** Each of its two runs takes a second, and calls `onRun` at its end. */
+  const createTrial = (engine: string, onRun?: (benchmark: string) => unknown): Trial => ({
+    runs: [],
+    key: engine,
+    async *execute() {
+      for (const benchmark of ["fill", "read"]) {
+        nowNs += 1e9;
+        await onRun?.(benchmark);
+        log.push(`${engine} ${benchmark}`);
+        yield { ...ROW, engine, benchmark };
+      }
+    },
+  });
+  return { scheduler, controller, log, createTrial };
+}
+
+function openJournal(disk: MemoryDisk, spec: object = SPEC): Journal | undefined {
+  const fileSystem = disk.mount();
+  if (!fileSystem.existsSync(DIR)) fileSystem.makeDirSync(DIR);
+  const journal = Journal.open(fileSystem, DIR, { spec });
+  journal?.beginSession(
+    { startedAt: "2026-01-31T12:00:00.000Z", environment: ENVIRONMENT },
+    () => 0,
+  );
+  return journal;
+}
+
+test("the stopping rule gets the rounds so far with their mean time, and ends the schedule", async () => {
+  const { scheduler, createTrial } = setUp();
+  const asked: RoundsDone[] = [];
+  const { results } = await scheduler.run({
+    planRound: (round) => [createTrial(`round ${round}`)],
+    rule: (done) => (asked.push(done) < 3 ? 100 : 0),
+  });
+  expect(asked).toEqual([
+    { rounds: 0, roundMs: 0 },
+    { rounds: 1, roundMs: 2000 },
+    { rounds: 2, roundMs: 2000 },
+  ]);
+  expect(results.map(({ trial }) => trial.key)).toEqual(["round 0", "round 1"]);
+});
+
+test("trials of one group begin each run together, however slow one of them is", async () => {
+  const { scheduler, log, createTrial } = setUp();
+  const demand = { group: "", bytes: 0 };
+  const trials = [createTrial("slow", turn), createTrial("fast")];
+  await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });
+  expect(log).toEqual(["fast fill", "slow fill", "fast read", "slow read"]);
+});
+
+test.each([
+  [false, ["a fill", "b fill", "b read"]],
+  [true, ["a fill"]],
+])("an error keeps the rows before it; with stopsAtError %s", async (stopsAtError, expected) => {
+  const { scheduler, log, createTrial } = setUp();
+  const error = new Error("planted");
+  const failing = createTrial("a", (benchmark) => benchmark === "read" && Promise.reject(error));
+  const { results, failure } = await scheduler.run({
+    planRound: () => [failing, createTrial("b")],
+    stopsAtError,
+  });
+  expect(log).toEqual(expected);
+  expect(results[0]).toMatchObject({ error, isComplete: false, rows: [{ benchmark: "fill" }] });
+  expect(failure).toBe(stopsAtError ? error : undefined);
+});
+
+test("a trial that was interrupted runs again from its beginning, and complete ones do not", async () => {
+  const disk = new MemoryDisk();
+  const measure = async (abortIn?: string) => {
+    const { scheduler, controller, log, createTrial } = setUp(openJournal(disk));
+    const { results } = await scheduler.run({
+      rule: stopAfter(3),
+      planRound: (round) => [
+        createTrial(`${round}`, () => `${round}` === abortIn && controller.abort()),
+      ],
+    });
+    disk.kill();
+    return { log, complete: results.map(({ isComplete }) => isComplete) };
+  };
+  expect((await measure("1")).complete).toEqual([true, false]);
+  expect(await measure()).toEqual({
+    log: ["1 fill", "1 read", "2 fill", "2 read"],
+    complete: [true, true, true],
+  });
+});
+
+test("the journal of another spec is refused once it has a row, and replaced before", async () => {
+  const disk = new MemoryDisk();
+  openJournal(disk, { engines: { repeat: "5" } });
+  disk.kill();
+  openJournal(disk)!.add("a", [ROW]);
+  disk.kill();
+  expect(openJournal(disk, { engines: { repeat: "5" } })).toBeUndefined();
+  disk.kill();
+  expect(openJournal(disk)!.find("a")).toEqual([ROW]);
+});
