@@ -219,11 +219,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     await judgeCompiled(home);
   });
 
-  if (source === "a tarball") {
-    test("the examples of the library compile and run, and a test fails above its limit", async () => {
-      await runLibraryExamples(home);
-    });
-  }
+  test("the examples of the library compile and run", () => runLibraryExamples(home));
 
   const old = olderNode(process.env);
   test.skipIf(old === undefined)(

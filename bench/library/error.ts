@@ -11,8 +11,8 @@ interface Details {
 
 export class BenchError extends Error {
   /**
-   * The code that the command line prints (docs/errors.md), such as `ENGINE_NO_SPACE`. It is `USAGE`
-   * for a wrong spec or option, `RUN_FAILED` if rows have failed, and otherwise `FAILED`.
+   * The code that the command line prints (docs/errors.md), such as `ENGINE_NO_SPACE`. It is
+   * `USAGE` for a wrong spec or option, `RUN_FAILED` if rows have failed, and otherwise `FAILED`.
    */
   readonly code: string;
   /** The exit code that the command would have: 64 for wrong usage, 70 for a failure. */

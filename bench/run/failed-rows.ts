@@ -7,7 +7,8 @@ export function describeFailedRows({ rows }: Result): string | undefined {
   const failed = rows.filter((row) => row.failure !== undefined);
   if (failed.length > 0) {
     const { engine, benchmark, failure } = failed[0]!;
-    return `${failed.length} of ${rows.length} runs failed, first ${engine} ${benchmark}: ${failure}`;
+    const count = `${failed.length} of ${rows.length}`;
+    return `${count} runs failed, first ${engine} ${benchmark}: ${failure}`;
   }
   const cut = rows.find((row) => row.partial);
   if (cut !== undefined) {

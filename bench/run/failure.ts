@@ -45,8 +45,8 @@ const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
 type OtherError = InvalidRowError | LatencyFileError | StrayCallError;
 
 /**
- * Errors of modules that take long to load and that most commands do not need. They are known by their
- * codes, since this file is part of every start.
+ * Errors of modules that take long to load and that most commands do not need. They are known by
+ * their codes, since this file is part of every start.
  */
 const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError["code"], Exit>> = {
   MEASUREMENT_INVALID: Exit.failed,

@@ -45,7 +45,9 @@ interface Override {
   readonly isList?: boolean;
 }
 
-/** By their path in an experiment file. A group includes its settings, except those set to false. */
+/**
+ * By their path in an experiment file. A group includes its settings, except those set to false.
+ */
 export type TakenSettings = Readonly<Record<string, Override | false>>;
 
 interface TakenSetting extends Override {

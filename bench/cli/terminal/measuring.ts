@@ -30,11 +30,15 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
   ): ReturnType<Method<Details>>;
   /** Receives each event after the display has. */
   onEvent?(event: BenchEvent, display: ProgressDisplay): void;
-  /** Prints the outcome. Returns the exit code of its verdict, which counts if nothing has failed. */
+  /**
+   * Prints the outcome. Returns the exit code of its verdict, which counts if nothing has failed.
+   */
   print(outcome: Outcome<Details>): Exit | Promise<Exit>;
   /** Whether the verdict counts even if rows have failed. Default: false. */
   readonly allowsFailedRows?: boolean;
-  /** Whether the path of the report goes to standard output, unless that is JSON. Default: false. */
+  /**
+   * Whether the path of the report goes to standard output, unless that is JSON. Default: false.
+   */
   readonly printsReportPath?: boolean;
   /** The arguments that continue an interrupted benchmark. Default: those of this command. */
   readonly resumeArgs?: readonly string[];

@@ -1,5 +1,6 @@
-// Turns the runs of an experiment into trials. A run that fails gives a row with the reason, so that
-// the next one can begin. A resumed experiment repeats such runs, since their cause may be gone.
+// Turns the runs of an experiment into trials. A run that fails gives a row with the reason, so
+// that the next one can begin. A resumed experiment repeats such runs, since their cause may be
+// gone.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { findRate } from "../../plan/find-rate.ts";

@@ -48,7 +48,7 @@ async function catchError(work: Promise<unknown>): Promise<BenchError> {
   return error as BenchError;
 }
 
-test("an experiment has the rows and the spec of the command, and leaves its caller as it was", async () => {
+test("an experiment has the rows of the command, and leaves its caller as it was", async () => {
   const snapshot = () => ({
     env: { ...process.env },
     listeners: ["SIGINT", "SIGTERM", "SIGHUP"].map((name) => process.listenerCount(name)),

@@ -15,7 +15,7 @@ assertType<ExperimentSpec>({ workload: { name: "workloada", record: 1 } });
 // @ts-expect-error: there is no such durability.
 assertType<ExperimentSpec>({ durability: "fsync" });
 
-test("the types of specs follow from the table of settings and the fields of commands", async () => {
+test("the types of specs follow from the declarations that check them", async () => {
   const file = path.resolve("bench/library/spec-types.ts");
   const experiment = z.toJSONSchema(fileSchema, { io: "input" }) as Schema;
   const input = generateTypes(experiment, { choose: CHOOSE_FIELDS.all, quorum: QUORUM_FIELDS.all });

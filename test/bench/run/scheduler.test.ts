@@ -49,7 +49,7 @@ function openJournal(disk: MemoryDisk, spec: object = SPEC): Journal | undefined
   return journal;
 }
 
-test("the stopping rule gets the rounds so far with their mean time, and ends the schedule", async () => {
+test("the stopping rule gets the rounds so far with their time, and ends the schedule", async () => {
   const { scheduler, createTrial } = setUp();
   const asked: RoundsDone[] = [];
   const { results } = await scheduler.run({
@@ -88,7 +88,7 @@ test.each([
   expect(failure).toBe(stopsAtError ? error : undefined);
 });
 
-test("a trial that was interrupted runs again from its beginning, and complete ones do not", async () => {
+test("an interrupted trial runs again from its beginning, and complete ones do not", async () => {
   const disk = new MemoryDisk();
   const measure = async (abortIn?: string) => {
     const { scheduler, controller, log, createTrial } = setUp(openJournal(disk));

@@ -1,4 +1,5 @@
-// `run --histories`: writes a file for each run, with all requests of its clients and their answers.
+// `run --histories`: writes a file for each run, with all requests of its clients and their
+// answers.
 
 import fs from "node:fs";
 import path from "node:path";
