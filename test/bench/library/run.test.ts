@@ -196,8 +196,8 @@ test("a plan lists the runs without measuring them", async () => {
 });
 
 test("quorum gives the document of the command", async () => {
-  const { answer, result } = await quorum({ n: 2, operations: 200, records: 20, p99: "1s" });
-  const args = ["--n", "2", "--operations", "200", "--records", "20", "--p99", "1s", "--json"];
+  const { answer, result } = await quorum({ n: 2, operations: 200, records: 100, p99: "1s" });
+  const args = ["--n", "2", "--operations", "200", "--records", "100", "--p99", "1s", "--json"];
   const expected = JSON.parse((await cli("quorum", ...args)).out);
   expect(JSON.parse(JSON.stringify(answer))).toEqual(expected);
   expect(result.rows).toHaveLength(4);
