@@ -116,11 +116,13 @@ function suggestDurable(
     const { readLatencyNs, writeLatencyNs } = best;
     return (
       `The cheapest setting where they survive is ${quorumName(best)}: reads take ` +
-      `${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}. Add --durable to require it.`
+      `${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}. ` +
+      "Add --durable to require it."
     );
   }
   if (nearest !== undefined) {
-    return `They survive with ${quorumName(nearest.row)}, but ${describeShortfalls(nearest, required)}.`;
+    const misses = describeShortfalls(nearest, required);
+    return `They survive with ${quorumName(nearest.row)}, but ${misses}.`;
   }
   const [level] = listDurableLevels(replicas, required);
   const cheapest = `The cheapest write level where they survive is ${level}`;
@@ -161,10 +163,10 @@ function describeBest(
 function describeNearest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
   const what = nearest.row.readLevel === undefined ? "R and W" : "level";
   const name = quorumName(nearest.row);
-  if (isUndecided(nearest, requirements)) {
-    return `Undecided: ${name} may meet all requirements, but ${describeShortfalls(nearest, requirements)}.`;
-  }
   const misses = describeShortfalls(nearest, requirements);
+  if (isUndecided(nearest, requirements)) {
+    return `Undecided: ${name} may meet all requirements, but ${misses}.`;
+  }
   return `No ${what} meets all requirements. The nearest is ${name}, but ${misses}.`;
 }
 
@@ -259,7 +261,8 @@ export function describeShortfall(it: Shortfall, requirements: QuorumRequirement
       return `${formatPercent(fraction)} of the reads are stale${when}${wanted}`;
     }
     if (staleness === 0) return `reads may be stale${when}, though none was`;
-    return `up to ${formatPercent(atMost)} of the reads may be stale${when}: more --operations tell`;
+    const share = formatPercent(atMost);
+    return `up to ${share} of the reads may be stale${when}: more --operations tell`;
   }
   if (it.kind === "durable") {
     return `acknowledged writes can be lost with ${nameFatalLoss(it, requirements)}`;

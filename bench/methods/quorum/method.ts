@@ -14,6 +14,7 @@ import type { QuorumDocument } from "../../../reports/model/quorum.ts";
 import { SIMULATED } from "../../plan/fit.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
+import { checkCanBeCold } from "../../run/cold.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { Spec } from "../../spec/fields.ts";
@@ -52,13 +53,14 @@ export async function prepareQuorum(
   const values = completeSpec(spec);
   const questions = parseQuestions(values);
   const engines = questions.map(({ run }) => run);
-  const { seed, target } = engines[0]!;
+  const { seed, target, cold } = engines[0]!;
   await session.allowMemoryLimits(engines);
   await checkEngine(values);
   if (!session.isDryRun) checkResumableFolder(session.out);
   const isVirtual = target === "sim";
   // A simulation has no data on disk.
   const dataParent = isVirtual ? process.cwd() : checkDataFolder(session, "--dir", dir);
+  if (cold) checkCanBeCold(dataParent);
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = QUORUM_FIELDS.record(spec, {
     targets: [target],

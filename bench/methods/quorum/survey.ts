@@ -253,7 +253,7 @@ function describeFurtherRuns({ run, cluster, levels, requirements }: Question): 
       hasLoss &&
       "the cheapest pairs that keep acknowledged writes in a loss, if the best one does not",
     hasDistance &&
-      "a slower run of each setting that may read stale data and ends too soon for distant replicas",
+      "a slower run of each setting that may be stale and ends too soon for distant replicas",
     run.target === "sim" &&
       hasLimit &&
       hasLoss &&

@@ -5,7 +5,6 @@ import type { Row } from "../../../reports/model/result.ts";
 import { InvalidRowError } from "../../measure/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
 import type { ExecuteRun } from "../../run/execute-run.ts";
 import { createRunExecutor } from "../../run/executor.ts";
 import type { Scheduler, Trial } from "../../run/scheduler.ts";
@@ -37,7 +36,6 @@ export async function measureSweep(
   const dataParent =
     options.dataParent ??
     (first.target === "sim" ? "" : checkDataFolder(session, "--dir", undefined));
-  if (first.cold) checkCanBeCold(dataParent);
   const execute = createRunExecutor(session, { dataParent });
   const trials = runs.map((run) => createTrial(run, execute, options.scope));
   const { results, failure } = await scheduler.run({ planRound: () => trials, stopsAtError: true });

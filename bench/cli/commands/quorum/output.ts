@@ -4,14 +4,14 @@ import { alignCells } from "../../../../reports/text/format.ts";
 import { type Advice, isDurable, type QuorumRequirements } from "../../../methods/quorum/advice.ts";
 import { quorumName } from "../../../methods/quorum/answer.ts";
 import { type Findings, hasRequirements, nameQuestion } from "../../../methods/quorum/findings.ts";
-import { formatPartialSweep, QUORUM_HINT, quorumText } from "./measure.ts";
+import { formatPartialSweep, formatSweep, QUORUM_HINT } from "./table.ts";
 
 export function formatAnswer({ question, survey, warnings, advice, answer }: Findings): string {
   const name = nameQuestion(question);
   const text =
     advice === undefined
       ? formatPartialSweep(survey.summarize(true), survey.settings)
-      : quorumText(advice, warnings, answer);
+      : formatSweep(advice, warnings, answer);
   return name === "" ? text : `${name}:\n${text}\n`;
 }
 

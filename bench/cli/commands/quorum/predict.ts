@@ -6,17 +6,17 @@ import { type PredictionState, predictQuorums, VERSIONS } from "../../../methods
 import type { Spec } from "../../../spec/fields.ts";
 import { missesVersions, type PredictionRow } from "../../../staleness/prediction.ts";
 import type { CliContext } from "../../context.ts";
-import { StatusLine } from "../../terminal/status-line.ts";
+import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import type { QuorumFlags } from "./flags.ts";
 
 export function printPrediction(context: CliContext, spec: Spec, flags: QuorumFlags): void {
-  const status = new StatusLine(context);
+  const display = new ProgressDisplay(context);
   let document: QuorumPrediction;
   try {
-    const onProgress = (state: PredictionState) => status.show(() => formatProgress(state));
+    const onProgress = (state: PredictionState) => display.showStatus(formatProgress(state));
     document = predictQuorums(spec, { samples: flags.samples, onProgress });
   } finally {
-    status.clear();
+    display.clear();
   }
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatPrediction(document));
 }

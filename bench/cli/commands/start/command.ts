@@ -20,7 +20,7 @@ import type { CliContext } from "../../context.ts";
 import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
 import { sayClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { QUORUM_HINT, quorumText } from "../quorum/measure.ts";
+import { formatSweep, QUORUM_HINT } from "../quorum/table.ts";
 
 const EXAMPLE = `
 Examples:
@@ -75,7 +75,7 @@ function formatQuorums({ runs, rows }: StartDetails["sweep"]): string {
   });
   if (measured.length === 0) return "";
   const { description } = modelOf(runs[0]!.cluster!.latency);
-  const text = quorumText(advise(quorumRows(rows, runs), {}), listWarnings(measured));
+  const text = formatSweep(advise(quorumRows(rows, runs), {}), listWarnings(measured));
   const title = `Every R and W in virtual time, with the latencies of ${description}:`;
   return `${title}\n${text}\n${ONE_RUN_NOTE}\n${QUORUM_HINT}\n\n`;
 }

@@ -145,7 +145,7 @@ describe("a dry run", () => {
       "their results may add runs\n  LOCAL_ONE for reads and QUORUM for writes\n",
     );
     expect(out).toMatch(
-      /the results decide on:\n {2}other pairs.*\n.*keep acknowledged.*\n.*slower run.*\n.*each loss/,
+      /the results decide on:\n {2}other pairs.*\n.*acknowledged.*\n.*slower run.*\n.*each loss/,
     );
   });
 });

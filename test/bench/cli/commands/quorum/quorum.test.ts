@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { formatPartialSweep } from "../../../../../bench/cli/commands/quorum/measure.ts";
+import { formatPartialSweep } from "../../../../../bench/cli/commands/quorum/table.ts";
 import type { QuorumRow } from "../../../../../reports/model/quorum.ts";
 import { quorumSchema } from "../../../../../reports/model/quorum.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
@@ -160,7 +160,7 @@ describe("a sweep over quorums", () => {
     );
   });
 
-  test("names the nearest setting if nothing fits, and the requirement that it breaks", async () => {
+  test("names the nearest setting if nothing fits, and the requirement it breaks", async () => {
     const where = ["--dc", "a:3,b:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
     const ran = await cli("quorum", ...where, ...SMALL);
     expect(ran.exit).toBe(1);

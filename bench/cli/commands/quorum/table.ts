@@ -92,7 +92,7 @@ export const QUORUM_HINT =
  * @param warnings go before the table, unless there is an answer, which contains them.
  * @param answer goes before the table; absent where nothing was asked for.
  */
-export function quorumText(
+export function formatSweep(
   { checked }: Advice,
   warnings: readonly string[],
   answer?: Result["answer"],
