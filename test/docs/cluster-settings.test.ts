@@ -4,9 +4,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { Command } from "commander";
 import { describe, expect, test } from "vitest";
-import { addClusterFlags } from "../../bench/cli/flags/cluster-flags.ts";
+import { CLUSTER_SETTINGS } from "../../bench/spec/cluster-fields.ts";
+import { flagName, SpecFields } from "../../bench/spec/fields.ts";
 import { type ClientOptions, limitsOf, READ_MODE } from "../../cluster/client/options.ts";
 import type { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts";
@@ -80,7 +80,8 @@ describe("each table has the settings of the code", () => {
   test("the flags of a cluster in this process", () => {
     const rows = rowsOf("Settings of a cluster in this process");
     const listed = rows.flatMap(([flags]) => flags!.split(", "));
-    const flags = addClusterFlags(new Command()).options.map(({ long }) => long);
+    const { all } = new SpecFields("cluster", [], CLUSTER_SETTINGS);
+    const flags = all.map((field) => `--${flagName(field)}`);
     expect(listed.sort()).toEqual(flags.sort());
   });
 });

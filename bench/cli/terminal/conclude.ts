@@ -31,7 +31,6 @@ import { judgements } from "../../../reports/text/judgements.ts";
 import { oneLine } from "../../../reports/text/plain-text.ts";
 import { leftOutWords, shortStoreNames } from "../../../reports/text/store-names.ts";
 import { reportWarnings } from "../../../reports/text/warnings.ts";
-import { failureOf } from "../../run/failure.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
@@ -65,44 +64,6 @@ export function printResult(
   if (result.rows.length > 0 || hasReason) return claimsExit(result);
   context.warn("nothing was run: there is no row, and so no answer");
   return Exit.cannotTell;
-}
-
-/** Returns the exit code, and prints the reason in one line if it is not 0. */
-export function exitOf(
-  context: CliContext,
-  result: Result,
-  failure: unknown,
-  interrupted: boolean,
-): Exit {
-  if (failure !== undefined) {
-    context.warn(failureOf(failure).line);
-    return Exit.failed;
-  }
-  if (interrupted) {
-    context.warn("interrupted: the result is partial");
-    return Exit.interrupted;
-  }
-  const ended = result.rows.filter((row) => row.failure !== undefined);
-  if (ended.length > 0) {
-    const { engine, benchmark, failure: why } = ended[0]!;
-    context.warn(
-      `${ended.length} of ${result.rows.length} runs failed, first ${engine} ${benchmark}: ${why}`,
-    );
-    return Exit.failed;
-  }
-  const cut = result.rows.find((row) => row.partial);
-  if (cut !== undefined) {
-    context.warn(`the result is partial: ${cut.engine} ${cut.benchmark}: ${cut.notes.join("; ")}`);
-    return Exit.failed;
-  }
-  // Failures during injected faults are expected, and do not fail the run.
-  const failed = result.rows.filter((row) => row.errors > 0 && row.faults === undefined);
-  if (failed.length === 0) return claimsExit(result);
-  const errors = failed.reduce((sum, row) => sum + row.errors, 0);
-  const { engine, benchmark, errorSamples } = failed[0]!;
-  const sample = errorSamples?.[0] ?? "values that were read were not those that were written";
-  context.warn(`${errors} operations failed, first in ${engine} ${benchmark}: ${sample}`);
-  return Exit.failed;
 }
 
 // Tables for the terminal: one per benchmark, followed by the verdict
