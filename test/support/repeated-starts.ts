@@ -1,4 +1,4 @@
-// For tests of what a comparison makes of its trials: only the first round is a real one, since each
+// For tests of what a comparison makes of its trials: only the first round is real, since each
 // trial takes a process and a second. test/bench/methods/choose/trials.test.ts has real ones.
 
 import { vi } from "vitest";

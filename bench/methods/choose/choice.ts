@@ -15,7 +15,7 @@ import { order } from "./ordering.ts";
 import type { Wish } from "./requirements.ts";
 import { steadinessOfStarts } from "./steady.ts";
 import { rateOf } from "./trial-metrics.ts";
-import type { EngineRecord, StartFigures } from "./trials.ts";
+import type { EngineRecord, TrialSample } from "./trials.ts";
 
 /** Probability that any pair is ordered wrongly, over all looks. */
 export const ERROR = 0.01;
@@ -83,7 +83,7 @@ export function samplesOf(
   return new Map(samples);
 }
 
-function rowsOf(starts: readonly StartFigures[], workload: string): Row[] {
+function rowsOf(starts: readonly TrialSample[], workload: string): Row[] {
   return starts.map(({ rows }) => rows.get(workload)!);
 }
 

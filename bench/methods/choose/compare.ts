@@ -14,11 +14,12 @@ import {
   estimateLoadMs,
   estimateTrialMs,
   formatRoughPlan,
-  STARTS_MIN,
+  ROUNDS_MIN,
+  type TrialShape,
 } from "./estimate.ts";
 import {
   GROWTH_DATA_BYTES_MIN,
-  GROWTH_STARTS,
+  GROWTH_ROUNDS,
   listStartRows,
   measureGrowth,
   SMALLER_SHARE,
@@ -39,7 +40,6 @@ import {
   resultRows,
   SideBySide,
   type SideBySideOptions,
-  type StartShape,
 } from "./trials.ts";
 
 type Options = Omit<SideBySideOptions, "dir">;
@@ -58,9 +58,9 @@ function countLoads(question: Prepared): number {
   return countEngines(question) - loaded.length;
 }
 
-export function chooseComparisonShape(question: Prepared): StartShape {
+export function chooseComparisonShape(question: Prepared): TrialShape {
   const { traffic, seconds } = question;
-  return chooseShape(traffic.isWriting, seconds / STARTS_MIN / countEngines(question));
+  return chooseShape(traffic.isWriting, seconds / ROUNDS_MIN / countEngines(question));
 }
 
 function hasGrowth({ hasGrowth, dataBytes, scale }: Prepared): boolean {
@@ -69,7 +69,7 @@ function hasGrowth({ hasGrowth, dataBytes, scale }: Prepared): boolean {
 
 function estimateGrowthMs(question: Prepared): number {
   if (!hasGrowth(question)) return 0;
-  const trialsMs = (1 + GROWTH_STARTS) * estimateTrialMs(chooseComparisonShape(question));
+  const trialsMs = (1 + GROWTH_ROUNDS) * estimateTrialMs(chooseComparisonShape(question));
   return (
     question.engines.filter(isLocal).length *
     (SMALLER_SHARE * estimateLoadMs(question.workload) + trialsMs)
@@ -101,7 +101,7 @@ export function formatComparisonPlan(questions: readonly Prepared[]): string {
   return formatRoughPlan({
     seconds: first.seconds,
     // One trial is the warm-up.
-    startsMs: (1 + STARTS_MIN) * estimateTrialMs(chooseComparisonShape(first)),
+    trialsMs: (1 + ROUNDS_MIN) * estimateTrialMs(chooseComparisonShape(first)),
     answers: questions.length,
     engines: countEngines(first),
     isLoaded: loadingMs === 0,

@@ -1,4 +1,4 @@
-// The settings that `choose` and `start` have in common: as they are read, and as they are recorded.
+// Reads and records the settings that `choose` and `start` have in common.
 
 import { onlyLoad, onlyRun } from "../../plan/combinations.ts";
 import { checkCores } from "../../spec/engine-list.ts";

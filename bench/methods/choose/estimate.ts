@@ -1,12 +1,17 @@
 // Estimates how long engines take side by side, before anything is measured.
 
 import { formatRoughly } from "../../../reports/text/format.ts";
-import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
-import type { ComparedWorkload, StartShape } from "./trials.ts";
+
+/** The time that a trial has for each workload. */
+export interface TrialShape {
+  readonly warmupSeconds: number;
+  readonly seconds: number;
+}
 
 /** Fewer trials say too little about the spread between them. */
-export const STARTS_MIN = 4;
+export const ROUNDS_MIN = 4;
 
 /** The time for a new process to start, and for its engine to open a folder. */
 const OPENING_SECONDS = 1;
@@ -15,7 +20,7 @@ const OPENING_SECONDS = 1;
 const LOADED_PER_SEC = { records: 150_000, bytes: 60 * 2 ** 20 };
 
 /** Estimates one trial of one engine. */
-export function estimateTrialMs({ warmupSeconds, seconds }: StartShape, workloads = 1): number {
+export function estimateTrialMs({ warmupSeconds, seconds }: TrialShape, workloads = 1): number {
   return 1000 * (OPENING_SECONDS + workloads * (warmupSeconds + seconds));
 }
 
@@ -23,13 +28,13 @@ export function estimateTrialMs({ warmupSeconds, seconds }: StartShape, workload
 export function estimateLoadMs({
   records,
   valueBytes,
-}: Pick<ComparedWorkload, "records" | "valueBytes">): number {
+}: Pick<RunWorkload, "records" | "valueBytes">): number {
   const perSec = Math.min(LOADED_PER_SEC.records, LOADED_PER_SEC.bytes / valueBytes);
   return (1000 * records) / perSec;
 }
 
 /** The number of rounds that fit into the time, but at least `roundsMin`. */
-export function countRounds(seconds: number, roundMs: number, roundsMin = STARTS_MIN): number {
+export function countRounds(seconds: number, roundMs: number, roundsMin = ROUNDS_MIN): number {
   return Math.max(roundsMin, Math.floor((1000 * seconds) / roundMs));
 }
 
@@ -57,7 +62,7 @@ export function estimateComparisonMs(size: ComparisonSize): number {
  */
 export function toEstimatedRuns(
   runs: readonly PlannedRun[],
-  shape: StartShape,
+  shape: TrialShape,
   isLoaded: boolean,
 ): EstimatedRun[] {
   const seconds = estimateTrialMs(shape, runs.length) / 1000 / runs.length;
@@ -72,7 +77,7 @@ interface RoughPlan {
   /** The time that the user gave. */
   readonly seconds: number;
   /** Estimate for the fewest trials of one engine. */
-  readonly startsMs: number;
+  readonly trialsMs: number;
   readonly engines: number;
   /** Number of answers, each of which takes as long. Default: 1. */
   readonly answers?: number;
@@ -84,16 +89,16 @@ interface RoughPlan {
 
 /** Says how long it will take, and why if that is more than the user gave. */
 export function formatRoughPlan(plan: RoughPlan): string {
-  const { startsMs, engines, answers = 1, isLoaded } = plan;
+  const { trialsMs, engines, answers = 1, isLoaded } = plan;
   const seconds = plan.seconds * answers;
-  const neededMs = startsMs * engines * answers;
+  const neededMs = trialsMs * engines * answers;
   const load = plan.loadingMs === undefined ? "the time" : `about ${formatTime(plan.loadingMs)}`;
   const loading = isLoaded ? "" : `, and ${load} to load`;
   if (neededMs <= 1000 * seconds) return `about ${formatTime(1000 * seconds)}${loading}`;
   const each = answers === 1 ? "" : `${answers} answers x `;
   const all = `${each}${engines === 1 ? "1 engine" : `${engines} engines`}`;
   const hint = engines === 1 ? "" : "; fewer --engines are quicker";
-  const least = `${all} x ${STARTS_MIN} starts need about ${formatTime(neededMs)}`;
+  const least = `${all} x ${ROUNDS_MIN} starts need about ${formatTime(neededMs)}`;
   return `${least}${loading}${hint}`;
 }
 

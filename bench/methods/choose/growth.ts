@@ -13,7 +13,7 @@ export const SMALLER_SHARE = 1 / 4;
 export const GROWTH_DATA_BYTES_MIN = 128 * 2 ** 20;
 
 /** Measured trials on the smaller store. With two, Student's t makes every range useless. */
-export const GROWTH_STARTS = 3;
+export const GROWTH_ROUNDS = 3;
 
 export function listStartRows(records: readonly EngineRecord[], workload: string): ChoiceRow[] {
   return records.flatMap((record) => {
@@ -36,7 +36,7 @@ export async function measureGrowth(
   const run = new SideBySide({ ...options, engines, workloads, stage: "a smaller store" });
   try {
     await run.load();
-    await run.runRounds(stopAfter(GROWTH_STARTS));
+    await run.runRounds(stopAfter(GROWTH_ROUNDS));
   } finally {
     run.close();
   }

@@ -4,14 +4,8 @@ import type { CurvePoint } from "../../../reports/model/choice.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
-import { countRounds, estimateTrialMs, STARTS_MIN } from "./estimate.ts";
-import {
-  type EngineRecord,
-  listRemaining,
-  SideBySide,
-  type SideBySideOptions,
-  type StartShape,
-} from "./trials.ts";
+import { countRounds, estimateTrialMs, ROUNDS_MIN, type TrialShape } from "./estimate.ts";
+import { type EngineRecord, listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
 
 const WARMUP_SECONDS = { min: 0.1, max: 0.5 };
 const READING_SECONDS = { min: 0.2, max: 1.2 };
@@ -19,7 +13,7 @@ const READING_SECONDS = { min: 0.2, max: 1.2 };
 const WRITING_SECONDS = 2;
 
 /** @param seconds that one trial of one engine may take; only reads can do with less */
-export function chooseShape(isWriting: boolean, seconds: number): StartShape {
+export function chooseShape(isWriting: boolean, seconds: number): TrialShape {
   const part = Math.min(1, seconds / 2);
   const reading = Math.max(READING_SECONDS.min, part * READING_SECONDS.max);
   return {
@@ -59,8 +53,8 @@ export interface MeasureOptions {
   readonly isDecided: (records: readonly EngineRecord[], errorShare: number) => boolean;
   /** The time after loading; the fewest rounds may take longer. */
   readonly seconds: number;
-  /** Default: `STARTS_MIN`. */
-  readonly startsMin?: number;
+  /** Default: `ROUNDS_MIN`. */
+  readonly roundsMin?: number;
 }
 
 interface Measured {
@@ -74,7 +68,7 @@ interface Measured {
 /** Loads the records, and runs rounds until the time is up or the engines are distinguishable. */
 export async function measure(
   run: Rounds,
-  { isDecided, seconds, startsMin }: MeasureOptions,
+  { isDecided, seconds, roundsMin }: MeasureOptions,
 ): Promise<Measured> {
   const { records } = run;
   let errorShare = 1 - EARLY_ERROR_SHARE;
@@ -82,11 +76,11 @@ export async function measure(
   let hasLooked = false;
   const rule: StoppingRule = ({ rounds, roundMs }) => {
     if (listRemaining(records).length === 0) return 0;
-    if (rounds === 0) return countRounds(seconds, run.estimateRoundMs(), startsMin);
+    if (rounds === 0) return countRounds(seconds, run.estimateRoundMs(), roundsMin);
     startSeconds = roundMs / 1000;
-    const wanted = countRounds(seconds, roundMs, startsMin);
+    const wanted = countRounds(seconds, roundMs, roundsMin);
     if (rounds >= wanted) return 0;
-    if (hasLooked || rounds < STARTS_MIN || rounds < wanted / 2) return wanted - rounds;
+    if (hasLooked || rounds < ROUNDS_MIN || rounds < wanted / 2) return wanted - rounds;
     hasLooked = true;
     if (!isDecided(records, EARLY_ERROR_SHARE)) return wanted - rounds;
     errorShare = EARLY_ERROR_SHARE;
@@ -104,7 +98,7 @@ export async function measure(
 export function estimateLongestStartSeconds(
   { records, startSeconds }: Measured,
   { shape, workloads }: Pick<SideBySideOptions, "shape" | "workloads">,
-  longest: StartShape,
+  longest: TrialShape,
 ): number {
   const extraMs =
     estimateTrialMs(longest, workloads.length) - estimateTrialMs(shape, workloads.length);

@@ -166,7 +166,7 @@ async function prepareQuestions(questions: readonly Question[], shared: Shared) 
   return { prepared, skipped: [...allSkipped.values()] };
 }
 
-/** Adds the profiles of `--try`, and scales the data down or refuses it if the disk is too small. */
+/** Adds the profiles of `--try`, and scales down or refuses data that the disk cannot hold. */
 async function fitToDisk(question: Prepared, { spec, options }: Shared): Promise<Prepared> {
   if (spec.try) {
     const profiles = await findProfiles(question, spec);

@@ -11,7 +11,7 @@ import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
 import type { Interval, Row } from "../../../reports/model/result.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { isEnough, isWhole, stillChanging } from "../../measure/levels.ts";
-import type { StartFigures } from "./trials.ts";
+import type { TrialSample } from "./trials.ts";
 
 interface Steadiness {
   /** Figures whose last change of level is in the second half of the time. */
@@ -20,7 +20,7 @@ interface Steadiness {
   readonly isJudged: boolean;
 }
 
-export function steadinessOfStarts(starts: readonly StartFigures[], workload: string): Steadiness {
+export function steadinessOfStarts(starts: readonly TrialSample[], workload: string): Steadiness {
   const rows = starts.map((start) => start.rows.get(workload)!);
   const course = (read: (interval: Interval) => number | undefined) =>
     commonCourse(rows.map(({ intervals }) => intervals.filter(isWhole).map(read)));

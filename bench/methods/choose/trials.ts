@@ -51,7 +51,7 @@ import {
 import { groupFor } from "../../run/worker/trial-process.ts";
 import { loadMeasured } from "../../stores/measured-engine.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import { estimateTrialMs, toEstimatedRuns } from "./estimate.ts";
+import { estimateTrialMs, type TrialShape, toEstimatedRuns } from "./estimate.ts";
 
 export interface ComparedEngine {
   /** Unique among the engines, for people. */
@@ -71,17 +71,11 @@ export interface ComparedWorkload
   readonly needsScan?: boolean;
 }
 
-/** The time that a trial has for each workload. */
-export interface StartShape {
-  readonly warmupSeconds: number;
-  readonly seconds: number;
-}
-
 export interface TrialSettings {
   readonly engines: readonly ComparedEngine[];
   /** All run on the same records; those that insert come last. */
   readonly workloads: readonly ComparedWorkload[];
-  readonly shape: StartShape;
+  readonly shape: TrialShape;
   readonly load: PlannedLoad;
   readonly durability: Durability;
   readonly cacheBytes: number;
@@ -103,14 +97,14 @@ export interface SideBySideOptions extends TrialSettings {
 }
 
 /** The results of one trial of one engine. */
-export interface StartFigures {
+export interface TrialSample {
   /** By the name of the workload; those that the engine cannot run are missing. */
   readonly rows: ReadonlyMap<string, Row>;
 }
 
 export interface EngineRecord {
   readonly engine: ComparedEngine;
-  readonly starts: StartFigures[];
+  readonly starts: TrialSample[];
   /** Absent until it was loaded. */
   supports?: Capabilities;
   /** Why the engine takes no further part. */
@@ -126,7 +120,7 @@ const TOGETHER: Demand = { group: "round", bytes: 0 };
 interface EngineTrial extends Trial {
   readonly record: EngineRecord;
   /** Present once the trial has reached its end. */
-  sample?: StartFigures;
+  sample?: TrialSample;
 }
 
 /** What the progress shows while a trial loads its records, and afterwards. */
@@ -184,11 +178,11 @@ export class SideBySide {
   async runUnder(
     memory: { readonly memoryBytes: number; readonly cacheBytes: number },
     rounds: number,
-  ): Promise<ReadonlyMap<string, readonly StartFigures[]>> {
+  ): Promise<ReadonlyMap<string, readonly TrialSample[]>> {
     for (const { group } of this.records) group?.limit(memory.memoryBytes);
     this.#memory = memory;
     const limited = this.records.filter(({ engine }) => engine.server === undefined);
-    const samples = new Map<string, StartFigures[]>();
+    const samples = new Map<string, TrialSample[]>();
     await this.#runRounds(limited, stopAfter(rounds), ({ engine: { name } }, sample) => {
       samples.set(name, [...(samples.get(name) ?? []), sample]);
     });
@@ -207,7 +201,7 @@ export class SideBySide {
   async #runRounds(
     records: readonly EngineRecord[],
     rule: StoppingRule,
-    onSample: (record: EngineRecord, sample: StartFigures) => void,
+    onSample: (record: EngineRecord, sample: TrialSample) => void,
   ): Promise<void> {
     const { scheduler, session } = this.#options;
     await scheduler.run({
@@ -368,7 +362,7 @@ function toSample(
   rows: readonly Row[],
   account: StoreAccount,
   diskBytes: number | undefined,
-): StartFigures {
+): TrialSample {
   const complete = rows.map((row) => {
     const files = diskBytes !== undefined && {
       reopenMs: account.openMs,

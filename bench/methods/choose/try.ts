@@ -12,13 +12,14 @@ import {
   estimateLoadMs,
   estimateTrialMs,
   formatTime,
-  STARTS_MIN,
+  ROUNDS_MIN,
+  type TrialShape,
 } from "./estimate.ts";
 import { keptEngines } from "./kept-engines.ts";
 import { chooseShape } from "./measure.ts";
 import type { ChooseSpec } from "./spec.ts";
-import { resultRows, SideBySide, type SideBySideOptions, type StartShape } from "./trials.ts";
-import { PROFILES_SHARE, PROOF_STARTS_MAX, PROOF_STARTS_MIN, tune } from "./tuning.ts";
+import { resultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
+import { PROFILES_SHARE, PROOF_ROUNDS_MAX, PROOF_ROUNDS_MIN, tune } from "./tuning.ts";
 
 const PROFILES_MAX = 8;
 
@@ -54,8 +55,8 @@ export async function findProfiles(
 /** A shorter trial measures how code and caches warm up, in which profiles hardly differ. */
 const START_SECONDS_MIN = 1;
 
-export function chooseTuningShape({ traffic, seconds, profiles = [] }: Prepared): StartShape {
-  const starts = STARTS_MIN * (1 + profiles.length);
+export function chooseTuningShape({ traffic, seconds, profiles = [] }: Prepared): TrialShape {
+  const starts = ROUNDS_MIN * (1 + profiles.length);
   return chooseShape(
     traffic.isWriting,
     Math.max(START_SECONDS_MIN, (PROFILES_SHARE * seconds) / starts),
@@ -68,7 +69,7 @@ const SETTLING_MS = 1500;
 /** Estimates both stages. @param settlingMs is added to each trial */
 export function estimateTuningMs(
   question: Prepared,
-  proofRounds = PROOF_STARTS_MIN,
+  proofRounds = PROOF_ROUNDS_MIN,
   settlingMs = 0,
 ): number {
   const { seconds, workload, profiles = [] } = question;
@@ -77,13 +78,13 @@ export function estimateTuningMs(
   const estimateStageMs = (engines: number, share: number, roundsMin: number) => {
     return estimateComparisonMs({ engines, loadMs, trialMs, seconds: share * seconds, roundsMin });
   };
-  const profilesMs = estimateStageMs(1 + profiles.length, PROFILES_SHARE, STARTS_MIN);
+  const profilesMs = estimateStageMs(1 + profiles.length, PROFILES_SHARE, ROUNDS_MIN);
   return profilesMs + estimateStageMs(2, 1 - PROFILES_SHARE, proofRounds);
 }
 
 /** Gives a range, since the length of a proof follows from the noise, which is not known yet. */
 export function formatTuningPlan(questions: readonly Prepared[]): string {
-  const [least, most] = [STARTS_MIN, PROOF_STARTS_MAX].map((proofRounds) => {
+  const [least, most] = [ROUNDS_MIN, PROOF_ROUNDS_MAX].map((proofRounds) => {
     const totalMs = questions.reduce((sum, question) => {
       const settlingMs = question.traffic.isWriting ? SETTLING_MS : 0;
       return sum + estimateTuningMs(question, proofRounds, settlingMs);

@@ -23,7 +23,7 @@ import type { Choice, ChoiceRow, StartsNeeded } from "../../../reports/model/cho
 import { compactionLeftText, formatBytes } from "../../../reports/text/format.ts";
 import { engineSettingText } from "../../system/quantity.ts";
 import { choiceOf, samplesOf } from "./choice.ts";
-import { STARTS_MIN } from "./estimate.ts";
+import { ROUNDS_MIN } from "./estimate.ts";
 import { type MeasureOptions, measure, type Rounds } from "./measure.ts";
 import { type Lead, toLead, toStartsNeeded } from "./ordering.ts";
 import type { Wish } from "./requirements.ts";
@@ -35,9 +35,9 @@ type Settings = EngineOptions["settings"];
 const ERROR = 0.005;
 /** The proof has enough starts to find a gain of this factor, unless that takes more than these. */
 export const FOUND_FROM = 1.15;
-export const PROOF_STARTS_MAX = 24;
+export const PROOF_ROUNDS_MAX = 24;
 /** Two stores with fewer starts say little about their noise. A clear lead ends it at half. */
-export const PROOF_STARTS_MIN = 8;
+export const PROOF_ROUNDS_MIN = 8;
 /** The share of the proofs that shall find a true gain of `FOUND_FROM`. */
 const PROOF_POWER = 0.95;
 /** The part of the time that is for the profiles; the rest is for the proof. */
@@ -112,7 +112,7 @@ export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   const entries = profiles.map(({ name, why, settings }) => {
     return { profiles: [name], why, settings: { ...base.settings, ...settings } };
   });
-  const plan = { seconds: PROFILES_SHARE * seconds, startsMin: STARTS_MIN };
+  const plan = { seconds: PROFILES_SHARE * seconds, roundsMin: ROUNDS_MIN };
   const tried = await measureRound(task, "profiles", [defaults, ...entries], plan);
   if (tried === undefined) return undefined;
   if (signal.aborted) return { verdict: "not-proved", tried };
@@ -120,8 +120,8 @@ export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   if (tried.noise === undefined) return { verdict: "not-compared", tried };
   const winners = winnersOf(tried.candidates, profiles);
   if (winners.length === 0) return { verdict: "as-good", tried };
-  const startsMin = countProofStarts(tried.noise.deviation, PROOF_STARTS_MIN, PROOF_STARTS_MAX);
-  const again = { seconds: seconds - plan.seconds, startsMin };
+  const roundsMin = countProofStarts(tried.noise.deviation, PROOF_ROUNDS_MIN, PROOF_ROUNDS_MAX);
+  const again = { seconds: seconds - plan.seconds, roundsMin };
   const prove = (chosen: readonly Candidate[]) => {
     return measureRound(task, "proof", [defaults, combine(chosen, task)], again);
   };
@@ -228,7 +228,7 @@ async function measureRound(
   task: TuningTask,
   stage: Stage,
   entries: readonly Entry[],
-  plan: Pick<MeasureOptions, "seconds" | "startsMin">,
+  plan: Pick<MeasureOptions, "seconds" | "roundsMin">,
 ): Promise<Round | undefined> {
   const { engine } = task.base;
   const engines = entries.map(({ settings }) => {
@@ -258,7 +258,7 @@ const STARTS_MAX = 1000;
 function noiseOf(deviation: number, startSeconds: number, stores: number): Noise {
   const profilesSeconds = Math.ceil((deviation / STANDARD_ERROR_MAX) ** 2) * startSeconds;
   const proofSeconds =
-    (countProofStarts(deviation, STARTS_MIN, STARTS_MAX) * 2 * startSeconds) / stores;
+    (countProofStarts(deviation, ROUNDS_MIN, STARTS_MAX) * 2 * startSeconds) / stores;
   const seconds = Math.max(profilesSeconds / PROFILES_SHARE, proofSeconds / (1 - PROFILES_SHARE));
   return { deviation, secondsNeeded: 60 * Math.ceil(seconds / 60) };
 }

@@ -8,6 +8,7 @@ import type { ResultFacts } from "../../measure/result.ts";
 import { compressionConfig } from "../../run/config.ts";
 import { choiceOf, isClear } from "../choose/choice.ts";
 import { workloadConfig } from "../choose/config.ts";
+import type { TrialShape } from "../choose/estimate.ts";
 import { estimateLongestStartSeconds, measure } from "../choose/measure.ts";
 import {
   type EngineRecord,
@@ -15,7 +16,6 @@ import {
   resultRows,
   SideBySide,
   type SideBySideOptions,
-  type StartShape,
   type TrialSettings,
 } from "../choose/trials.ts";
 
@@ -51,7 +51,7 @@ const WORKLOAD_SECONDS = { min: 0.05, max: 2 };
 const SHORT_SECONDS = 0.1;
 
 /** @param seconds that one trial of one engine may take */
-export function chooseShape(seconds: number, workloads: number): StartShape {
+export function chooseShape(seconds: number, workloads: number): TrialShape {
   const each = (seconds - OVERHEAD_SECONDS) / workloads;
   const all = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, each));
   const warmupSeconds = all < SHORT_SECONDS ? 0 : all * WARMUP_PART;

@@ -9,12 +9,13 @@
 import path from "node:path";
 import { factorsText } from "../../plan/plan-text.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import type { Benchmark, PlanDescription, Session } from "../../run/benchmark.ts";
+import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { checkCanBeCold } from "../../run/cold.ts";
 import { inCommon } from "../../run/config.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { parseEngines, warnOfCores } from "../../spec/engine-list.ts";
+import type { Experiment } from "../../spec/experiment-file.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
@@ -24,9 +25,9 @@ import {
   estimateComparisonMs,
   estimateLoadMs,
   estimateTrialMs,
-  STARTS_MIN,
+  ROUNDS_MIN,
 } from "../choose/estimate.ts";
-import { findInstalled } from "../choose/installed.ts";
+import { findInstalled, type Installed } from "../choose/installed.ts";
 import { planFirstRound } from "../choose/trials.ts";
 import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
 import {
@@ -81,7 +82,7 @@ export async function prepareStart(
   const asked = names.map((engine) => ({ name: engine, engine, settings: {} }));
   const { found, skipped } = await findInstalled(session, asked, { run: widest, dataParent });
   warnOfCores(session, cores);
-  const trialSeconds = seconds / STARTS_MIN / Math.max(1, found.length);
+  const trialSeconds = seconds / ROUNDS_MIN / Math.max(1, found.length);
   const comparisons = variants.map(({ run, factors }) => {
     const shape = chooseShape(trialSeconds, run.workloads.length);
     return { settings: { ...run, engines: found, shape }, factors, name: factorsText(factors) };
@@ -93,6 +94,7 @@ export async function prepareStart(
     clients: String(widest.load.clients),
     "quorum-operations": String(sweep[0]?.workload.operations ?? 0),
   };
+  const plan = { experiment, comparisons, sweep, seconds, skipped, dataParent };
   return {
     dataParent,
     spec: START_FIELDS.record(given, { targets: ["engine"], derived }),
@@ -102,44 +104,8 @@ export async function prepareStart(
       runs: [...rounds.flat(), ...sweep],
       leftOut: skipped.map(({ engine, reason }) => `${engine}: ${reason}`),
     },
-    describe: (scheduler) => describePlan({ comparisons, sweep, seconds }, scheduler),
-    async measure(scheduler) {
-      const { signal } = session;
-      const all: Compared[] = [];
-      const dataDir = new DataDir(dataParent);
-      const shared = {
-        dir: dataDir.path,
-        session,
-        scheduler,
-        seconds,
-        onChoices: options.onChoices,
-      };
-      try {
-        for (const comparison of comparisons) {
-          if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
-          all.push(await compareEngines(comparison, shared));
-          if (signal.aborted) break;
-        }
-      } finally {
-        dataDir.close();
-      }
-      const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session);
-      const rows = all.flatMap((each) => each.rows);
-      const failed = all.flatMap((each) => each.failed);
-      const isLost = failed.length > 0 && rows.length === 0 && !signal.aborted;
-      return {
-        kind: "engines",
-        title: experiment.title!,
-        seed: experiment.seed,
-        config: inCommon(all.map(({ config }) => config)),
-        skipped: [...skipped, ...failed],
-        rows: [...rows, ...quorums.rows.filter((row) => row !== undefined)],
-        choices: Object.assign({}, ...all.map(({ choices }) => choices)),
-        partial: signal.aborted || quorums.failure !== undefined,
-        failure: isLost ? new Error(`no engine could run: ${failed[0]!.reason}`) : quorums.failure,
-        details: { sweep: { runs: sweep, rows: quorums.rows } },
-      };
-    },
+    describe: (scheduler) => describePlan(plan, scheduler),
+    measure: (scheduler) => measurePlan(plan, options, session, scheduler),
   };
 }
 
@@ -157,6 +123,9 @@ function readSettings(spec: StartSpec, { run }: PresetComparison) {
 }
 
 interface Plan {
+  readonly experiment: Experiment;
+  readonly dataParent: string;
+  readonly skipped: Installed["skipped"];
   readonly comparisons: readonly Comparison[];
   readonly sweep: readonly PlannedRun[];
   /** The approximate time of each comparison. */
@@ -184,5 +153,48 @@ async function describePlan(
       ...(comparisons.length > 1 ? [`comparisons: ${listNames(comparisons).join("; ")}`] : []),
       `quorums: ${sweep.length} runs in virtual time`,
     ],
+  };
+}
+
+async function measurePlan(
+  { experiment, comparisons, sweep, seconds, skipped, dataParent }: Plan,
+  options: StartOptions,
+  session: Session,
+  scheduler: Scheduler,
+): Promise<Measurement<StartDetails>> {
+  const { signal } = session;
+  const all: Compared[] = [];
+  const dataDir = new DataDir(dataParent);
+  const shared = {
+    dir: dataDir.path,
+    session,
+    scheduler,
+    seconds,
+    onChoices: options.onChoices,
+  };
+  try {
+    for (const comparison of comparisons) {
+      if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
+      all.push(await compareEngines(comparison, shared));
+      if (signal.aborted) break;
+    }
+  } finally {
+    dataDir.close();
+  }
+  const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session);
+  const rows = all.flatMap((each) => each.rows);
+  const failed = all.flatMap((each) => each.failed);
+  const isLost = failed.length > 0 && rows.length === 0 && !signal.aborted;
+  return {
+    kind: "engines",
+    title: experiment.title!,
+    seed: experiment.seed,
+    config: inCommon(all.map(({ config }) => config)),
+    skipped: [...skipped, ...failed],
+    rows: [...rows, ...quorums.rows.filter((row) => row !== undefined)],
+    choices: Object.assign({}, ...all.map(({ choices }) => choices)),
+    partial: signal.aborted || quorums.failure !== undefined,
+    failure: isLost ? new Error(`no engine could run: ${failed[0]!.reason}`) : quorums.failure,
+    details: { sweep: { runs: sweep, rows: quorums.rows } },
   };
 }

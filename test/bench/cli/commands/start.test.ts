@@ -4,8 +4,9 @@ import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { resultSchema } from "../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../promises/plans.ts";
+import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { repeatFirstStarts } from "../../../support/repeated-starts.ts";
-import { cli } from "../run-cli.ts";
+import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -72,10 +73,17 @@ test("start: A to F in that order, however they ran, then every R and W", async 
 
 test("start: several values have a comparison each, told apart in rows and answers", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-lists-"));
-  repeatFirstStarts();
   try {
     const words = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
-    const ran = await cli("start", ...words, "--clients", "1,3", "--out", path.join(dir, "out"));
+    const ran = await cliWith(
+      createFakeExecutor(),
+      "start",
+      ...words,
+      "--clients",
+      "1,3",
+      "--out",
+      path.join(dir, "out"),
+    );
     expect(ran, ran.err).toMatchObject({ exit: 0 });
     expect(ran.out.match(/^clients \d:$/gm)).toEqual(["clients 1:", "clients 3:"]);
     const text = fs.readFileSync(path.join(dir, "out", "result.json"), "utf8");

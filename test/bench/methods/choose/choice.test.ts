@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { choiceOf, isClear } from "../../../../bench/methods/choose/choice.ts";
 import { choiceText } from "../../../../bench/methods/choose/choice-text.ts";
 import { parseWishes, type Wish } from "../../../../bench/methods/choose/requirements.ts";
-import type { EngineRecord, StartFigures } from "../../../../bench/methods/choose/trials.ts";
+import type { EngineRecord, TrialSample } from "../../../../bench/methods/choose/trials.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
@@ -30,7 +30,7 @@ function engine(name: string, rates: readonly number[], given: Figures = {}): En
   const { errors = 0, missed = 0, settleNs = 0, leftBytes = 0 } = given;
   const { course = [], persistent = true } = given;
   const stats = given.durability === undefined ? {} : { durability: given.durability };
-  const starts = rates.map((rate, i): StartFigures => {
+  const starts = rates.map((rate, i): TrialSample => {
     const returns = { OK: rate - missed, NOT_FOUND: missed };
     const ms = settleNs / 1e6;
     const over: Partial<Row> = {

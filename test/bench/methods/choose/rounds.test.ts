@@ -59,7 +59,7 @@ test.each([
   expect({ looks, rounds: records[0]!.starts.length, errorShare }).toEqual(expected);
 });
 
-test("an interrupted round gives no sample, but an engine that failed in it stays out", async () => {
+test("an interrupted round gives no sample, but keeps the failure of an engine", async () => {
   const stop = new AbortController();
   const fake = createFakeExecutor();
   const executeTrial: ExecuteTrial = async function* (trial, ...others) {

@@ -3,7 +3,7 @@ import { parseWishes, type Wish } from "../../../../bench/methods/choose/require
 import type { EngineRecord } from "../../../../bench/methods/choose/trials.ts";
 import {
   findOutcome,
-  PROOF_STARTS_MAX,
+  PROOF_ROUNDS_MAX,
   type Tuning,
   type TuningTask,
   tune,
@@ -149,7 +149,7 @@ test("on a calm machine a true 15 % is found in 80 of 100, in the usual time", a
   expect(shareOf(answers, (names) => names.some((name) => name !== "c"))).toBeLessThanOrEqual(0.01);
   expect(new Set(answers.map(({ tried }) => tried.choice.starts))).toEqual(new Set([4]));
   const proofs = answers.map(({ proof }) => proof?.choice.starts ?? 0);
-  expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_STARTS_MAX);
+  expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_ROUNDS_MAX);
 });
 
 test("on a rough one it is found as often in the time that the first answer names", async () => {

@@ -5,9 +5,10 @@ import { parse } from "yaml";
 import { parseVariant } from "../../../../../bench/spec/engine-list.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { changedEngine } from "../../../../support/changed-engine.ts";
+import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
 import { newDir } from "../../new-dir.ts";
-import { cli } from "../../run-cli.ts";
+import { cli, cliWith } from "../../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -96,12 +97,14 @@ test("an engine has its settings behind its name, which may have spaces", () => 
 
 test("a result repeats settings behind a name, but no code among them unasked", async () => {
   const dir = newDir();
-  repeatFirstStarts();
+  const fake = createFakeExecutor();
   const words = ["--engines", "lsm compaction=tiered", "--dir", path.join(dir, "data")];
-  await cli("choose", ...SMALL, ...words, "--out", dir);
+  await cliWith(fake, "choose", ...SMALL, ...words, "--out", dir);
   const file = path.join(dir, "result.json");
   const again = ["run", file, "--out", path.join(dir, "again")];
-  expect(await cli(...again)).toMatchObject({ out: expect.stringContaining("compaction=tiered") });
+  expect(await cliWith(fake, ...again)).toMatchObject({
+    out: expect.stringContaining("compaction=tiered"),
+  });
   fs.writeFileSync(file, fs.readFileSync(file, "utf8").replaceAll("=tiered", "=./policy.ts"));
   const refused = await cli("run", file, "--out", path.join(dir, "refused"));
   expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });

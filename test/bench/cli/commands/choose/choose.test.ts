@@ -3,20 +3,19 @@ import { once } from "node:events";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
 import { cellsOf, settingOf } from "../../../../../bench/methods/claims/cells.ts";
 import { choiceSchema } from "../../../../../reports/model/choice.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../../promises/plans.ts";
 import { engineForOneThread } from "../../../../support/changed-engine.ts";
-import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
-import { cli } from "../../run-cli.ts";
+import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { cli, cliWith } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-choose-"));
 const data = ["--dir", path.join(dir, "data")];
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
-afterEach(() => void vi.restoreAllMocks());
 
 test("one document has the answer, and the report keeps it", async () => {
   const out = path.join(dir, "report");
@@ -40,10 +39,9 @@ test("one document has the answer, and the report keeps it", async () => {
 
 test("several values have an answer each, in the document and in the report", async () => {
   const out = path.join(dir, "several");
-  repeatFirstStarts();
   const words = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "hashlog"];
   const lists = ["--value", "100,1KiB", "--out", out, "--json"];
-  const run = await cli("choose", ...words, ...lists, ...data);
+  const run = await cliWith(createFakeExecutor(), "choose", ...words, ...lists, ...data);
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("2 answers x 1 engine") });
   const measured = [...run.err.matchAll(/measuring (.*)/g)].map(([, name]) => name);
   expect(measured).toEqual(["value 100", "value 1KiB"]);
