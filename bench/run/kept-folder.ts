@@ -8,12 +8,6 @@ import { UsageError } from "../system/usage.ts";
 import type { Session } from "./benchmark.ts";
 import { KeptStores } from "./kept-stores.ts";
 
-/** The flag and its help. */
-export const KEEP = [
-  "--keep <dir>",
-  "keep the filled stores there, and reuse matching ones",
-] as const;
-
 /** Returns the folder for all data. Throws UsageError as `checkFolder` does. */
 export function dataFolder(
   context: WarningSink,

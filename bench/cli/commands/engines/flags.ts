@@ -11,11 +11,10 @@ import {
   SUITE_FIELDS,
 } from "../../../methods/engines/spec.ts";
 import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
-import { KEEP } from "../../../run/kept-folder.ts";
 import { SUITES } from "../../../run/suites.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { addFields, DRY_RUN, SAVE } from "../../flags/spec-flags.ts";
+import { addFields, DRY_RUN, KEEP, SAVE } from "../../flags/spec-flags.ts";
 
 const FAULT_FLAGS: ReadonlySet<string> = new Set([
   ...["suite", "engines", "benchmarks", "durability", "setting", "seed", "time", "case"],

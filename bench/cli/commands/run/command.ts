@@ -11,7 +11,6 @@ import { runAdvice } from "../../../methods/quorum/run-advice.ts";
 import { changedDefaults, withDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteRun } from "../../../run/execute-run.ts";
-import { KEEP } from "../../../run/kept-folder.ts";
 import { checkRepeatFolder } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
@@ -24,7 +23,7 @@ import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
-import { addFields, SAVE } from "../../flags/spec-flags.ts";
+import { addFields, KEEP, SAVE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 import { printResult } from "../../terminal/conclude.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
