@@ -10,10 +10,7 @@ import { isLimited, startDelegated, startWithin } from "./restart.ts";
  * Rejects with UsageError where limits cannot be set. Resolves to an exit code if the command was
  * started again with the right to set them, and has ended.
  */
-export async function allowLimits(
-  runs?: readonly { readonly memoryBytes?: number | undefined }[],
-): Promise<Exit | undefined> {
-  if (runs?.every(({ memoryBytes }) => memoryBytes === undefined)) return undefined;
+export async function allowLimits(): Promise<Exit | undefined> {
   const exit = await startDelegated();
   if (exit === undefined && !canLimitMemory()) throw new UsageError(explainNoLimit());
   return exit as Exit | undefined;
@@ -30,7 +27,7 @@ export async function limitCommand(
   dir: string | undefined,
 ): Promise<Exit | undefined> {
   if (memoryBytes === undefined || isLimited()) return undefined;
-  const exit = await allowLimits([{ memoryBytes }]);
+  const exit = await allowLimits();
   if (exit !== undefined) return exit;
   const isThere = dir !== undefined && fs.existsSync(dir);
   const left = isThere ? { dir, changes: { inserted: 0, deleted: 0 } } : undefined;

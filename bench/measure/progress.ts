@@ -24,8 +24,6 @@ export interface RunProgress {
   end(row: Row | undefined): void;
   /** Called for what is skipped: "hashlog readseq is left out: it has no scans". */
   leftOut(line: string): void;
-  /** Progress of one of several stores that are measured in turn; without it, they share this. */
-  apart?(): RunProgress;
 }
 
 /** For work whose progress nobody sees. */

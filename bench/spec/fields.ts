@@ -177,7 +177,11 @@ export class SpecFields {
     const given = this.all.flatMap((field) => {
       const value = spec[specName(field)];
       if (value === undefined) return [];
-      const [name, values] = toCurrentSpelling(flagName(field), [value].flat().map(String), field);
+      const [name, values] = toCurrentSpelling(
+        flagName(field),
+        [value].flat().map(String),
+        field.isHidden === true,
+      );
       return [[name, toFileValue(values, field.isRepeatable === true)]];
     });
     const all: Readonly<Record<string, FileSpec[string] | undefined>> = {
@@ -243,7 +247,7 @@ function parseValue(field: Field, value: unknown): Spec[string] | undefined {
 export function toCurrentSpelling(
   name: string,
   values: readonly string[],
-  { isHidden }: Pick<Field, "isHidden">,
+  isHidden: boolean,
 ): readonly [name: string, values: readonly string[]] {
   const setting = ASKED.find(({ older }) => isHidden && older?.includes(`--${name}`));
   if (setting === undefined) return [name, values];

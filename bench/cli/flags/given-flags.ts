@@ -1,11 +1,8 @@
-// The flags that a command was given, as an experiment file has them (`saved-command.ts`). Every
-// result has them, and few commands read or write such a file, whose parser is loaded for those.
+// The flags that a command was given, as an experiment file has them (`saved-command.ts`).
 
 import type { Command, Option } from "commander";
-import { hasOwnComma } from "../../system/quantity.ts";
-import { commandWithoutPasswords } from "../../system/without-passwords.ts";
+import { type FileSpec, toCurrentSpelling, toFileValue } from "../../spec/fields.ts";
 import { verbOf } from "../program.ts";
-import { asInHelp } from "./setting-flags.ts";
 
 /** Flags that say where the answer goes, and not what was asked. */
 const OUTPUTS = ["out", "json", "save", "summary", "junit", "dry-run"];
@@ -26,29 +23,26 @@ export function flagsOf(command: Command): Given {
   });
   return given.map((option) => {
     const values = [command.getOptionValue(option.attributeName())].flat().map(String);
-    return asInHelp(option, option.name(), values);
+    return asInHelp(option, values);
   });
 }
 
-/** Values of flags and arguments by their names, as a file has them. */
-export type SavedFlags = Readonly<Record<string, string | readonly string[]>>;
+/** The name that the help has for a flag, and the values that mean the same behind it. */
+export function asInHelp(option: Option, values: readonly string[]): Given[number] {
+  return toCurrentSpelling(option.name(), values, option.hidden);
+}
 
 /** What a command was given, without passwords, and without where its answer goes. */
-export function savedFlags(command: Command): SavedFlags {
+export function savedFlags(command: Command): FileSpec {
   const behind = command.registeredArguments.map((argument, i): Given[number] => {
     return [argument.name(), [command.processedArgs[i] ?? []].flat().map(String)];
   });
   // The data of `ycsb` stay in its folder, which is a part of what was asked.
   const outputs = verbOf(command).startsWith("ycsb") ? OUTPUTS : ALL_OUTPUTS;
   const kept = [...flagsOf(command), ...behind].flatMap(([name, values]) => {
-    const [first, ...others] = commandWithoutPasswords(values);
-    if (first === undefined || outputs.includes(name)) return [];
-    // A text such as "read p99 < 1 ms, memory < 500 MB" stays whole, and so does each value of a
-    // repeatable flag.
-    const isWhole = isRepeatable(command.options.find((option) => option.name() === name));
-    const isList = others.length === 0 && !isWhole && !/\s/.test(first) && !hasOwnComma(first);
-    const list = isList ? first.split(",") : [first, ...others];
-    return [[name, list.length === 1 ? first : list]];
+    if (values.length === 0 || outputs.includes(name)) return [];
+    const option = command.options.find((each) => each.name() === name);
+    return [[name, toFileValue(values, isRepeatable(option))]];
   });
   return Object.fromEntries(kept);
 }

@@ -10,12 +10,12 @@ import { Document, visit } from "yaml";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { mistakesAt } from "../../spec/experiment-file.ts";
 import { explain } from "../../spec/explain.ts";
+import type { FileSpec } from "../../spec/fields.ts";
 import { commandSchema, SAVED } from "../../spec/file.ts";
 import { Source } from "../../spec/yaml-source.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { flagsOf, type Given, isRepeatable, type SavedFlags } from "./given-flags.ts";
-import { asInHelp } from "./setting-flags.ts";
+import { asInHelp, flagsOf, type Given, isRepeatable } from "./given-flags.ts";
 
 type Verb = keyof typeof SAVED;
 
@@ -71,7 +71,10 @@ export class SavedCommand {
     const optionOf = (name: string) => {
       return options.find((each) => each.name() === name || each.attributeName() === name);
     };
-    const ours = this.#given.map(([name, values]) => asInHelp(optionOf(name), name, values));
+    const ours: Given = this.#given.map(([name, values]) => {
+      const option = optionOf(name);
+      return option === undefined ? [name, values] : asInHelp(option, values);
+    });
     const behind: string[] = [];
     const flags = Object.entries({
       ...Object.fromEntries(ours),
@@ -108,7 +111,7 @@ export class SavedCommand {
  *
  * @param comment stands at the top, with a line for each sentence
  */
-export function writeCommand(file: string, verb: string, flags: SavedFlags, comment = ""): void {
+export function writeCommand(file: string, verb: string, flags: FileSpec, comment = ""): void {
   if (fs.existsSync(file) && SavedCommand.read(file)?.verb !== verb) {
     throw new UsageError(`--save ${file}: it exists, and holds no ${verb}: name another`);
   }

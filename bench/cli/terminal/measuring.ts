@@ -45,7 +45,7 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
 }
 
 /** Ends a command that has started itself again, with the exit code of the new process. */
-export class Restarted extends Error {
+class Restarted extends Error {
   readonly exit: Exit;
 
   constructor(exit: Exit) {

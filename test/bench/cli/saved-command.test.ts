@@ -36,6 +36,7 @@ test.each(Object.keys(SAVED) as (keyof typeof SAVED)[])(
   async (verb) => {
     const command = await commandOf(verb);
     const outputs = ["--save", "--out", "--json", "--dir", "--keep", "--summary", "--junit"];
+    outputs.push("--dry-run");
     const asked = command.options.filter(({ long, hidden }) => !hidden && !outputs.includes(long!));
     const words = asked.flatMap((option, i) => {
       const flag = option.long ?? option.short!;
@@ -69,6 +70,10 @@ test("a file has what was given, by the names of the help, and no output or pass
   const engines = ["--engines", "lsm,null", "--value-size", "400", "--max-time", "3", "--cold"];
   expect(await savedBy("engines", ...engines, "--dir", "data", "--out", "mine", "--json")).toEqual({
     engines: { engines: ["lsm", null], value: 400, time: "3s", cold: true },
+  });
+  // A file that only ever printed its plan would be of no use.
+  expect(await savedBy("choose", "--data", "1GB", "--dry-run")).toEqual({
+    choose: { data: "1GB" },
   });
   const ycsb = ["--store", "redis://me:secret@host", "-p", "readproportion=1", "--dir", "data"];
   expect(await savedBy("ycsb load", ...ycsb)).toEqual({
@@ -110,9 +115,9 @@ test.each([
 test("a flag of run that the command of the file lacks is refused with the command", async () => {
   const file = path.join(dir, "dry.yaml");
   fs.writeFileSync(file, "engines: {engines: hashlog}\n");
-  const { exit, err } = await cli("run", file, "--dry-run");
+  const { exit, err } = await cli("run", file, "--live");
   expect({ exit, err }).toEqual({
     exit: 64,
-    err: expect.stringContaining('dry.yaml is for engines: unknown flag "--dry-run"'),
+    err: expect.stringContaining('dry.yaml is for engines: unknown flag "--live"'),
   });
 });

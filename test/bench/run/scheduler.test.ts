@@ -49,7 +49,7 @@ function openJournal(disk: MemoryDisk, spec: object = SPEC): Journal | undefined
   return journal;
 }
 
-test("the stopping rule gets the rounds so far with their time, and ends the schedule", async () => {
+test("the stopping rule gets the rounds and their time, and ends the schedule", async () => {
   const { scheduler, createTrial } = setUp();
   const asked: RoundsDone[] = [];
   const { results } = await scheduler.run({
