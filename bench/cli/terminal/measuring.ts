@@ -143,7 +143,8 @@ function reportFailure(
   for (const failure of failures.toReversed()) warn(failureOf(failure).line);
   if (failures.length > 0) return Exit.failed;
   if (isInterrupted) {
-    warn("interrupted: the result is partial");
+    const isEmpty = result.rows.length === 0;
+    warn(isEmpty ? "interrupted before any run had ended" : "interrupted: the result is partial");
     return Exit.interrupted;
   }
   const reason = allowsFailedRows ? undefined : describeFailedRows(result);
