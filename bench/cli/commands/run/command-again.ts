@@ -6,6 +6,11 @@
 
 import path from "node:path";
 import type { Command } from "commander";
+import {
+  type EarlierResult,
+  refuseAddresses,
+  refuseCode,
+} from "../../../methods/experiment/earlier-result.ts";
 import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { codeOf } from "../../../plan/user-code.ts";
 import { isStarted } from "../../../run/started-servers.ts";
@@ -15,7 +20,6 @@ import { UsageError } from "../../../system/usage.ts";
 import { ALL_OUTPUTS, flagsOf } from "../../flags/given-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import type { NextCommand } from "../../program.ts";
-import { type EarlierResult, refuseAddresses, refuseCode } from "./earlier-result.ts";
 
 /** Commands whose results are run again. Others may have programs for values. */
 const REPEATED = ["choose", "engines", "quorum", "start", "ycsb load", "ycsb run"];

@@ -6,7 +6,15 @@ import { Command } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { timestampName } from "../../../measure/result.ts";
+import {
+  type EarlierResult,
+  earlierResult,
+  namedIn,
+  refuseAddresses,
+  refuseCode,
+} from "../../../methods/experiment/earlier-result.ts";
 import { type ExperimentOptions, prepareExperiment } from "../../../methods/experiment/method.ts";
+import { restoreCode } from "../../../methods/experiment/restore-code.ts";
 import { runAdvice } from "../../../methods/quorum/run-advice.ts";
 import { changedDefaults, withDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
@@ -28,16 +36,8 @@ import type { NextCommand } from "../../program.ts";
 import { printResult } from "../../terminal/conclude.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { commandAgain, isOfCommand } from "./command-again.ts";
-import {
-  type EarlierResult,
-  earlierResult,
-  namedIn,
-  refuseAddresses,
-  refuseCode,
-} from "./earlier-result.ts";
 import { RunHistories } from "./histories.ts";
 import { connectLoadSource, type LoadFlags } from "./load-source.ts";
-import { restoreCode } from "./restore-code.ts";
 import { runEach } from "./run-each.ts";
 
 const EXAMPLE = `

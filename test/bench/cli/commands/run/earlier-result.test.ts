@@ -2,8 +2,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { EarlierResult } from "../../../../../bench/cli/commands/run/earlier-result.ts";
-import { restoreCode } from "../../../../../bench/cli/commands/run/restore-code.ts";
+import type { EarlierResult } from "../../../../../bench/methods/experiment/earlier-result.ts";
+import { restoreCode } from "../../../../../bench/methods/experiment/restore-code.ts";
 import { cli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-earlier-"));

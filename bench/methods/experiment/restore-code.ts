@@ -3,18 +3,18 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { saveFile } from "../../../../engines/storage/save-file.ts";
-import type { Result } from "../../../../reports/model/result.ts";
+import { saveFile } from "../../../engines/storage/save-file.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import {
   asSpecifier,
   combineHashes,
   modulePath,
   readModule,
   type UserModule,
-} from "../../../plan/user-modules.ts";
-import { makeFolders } from "../../../system/data-dir.ts";
-import { sha256Of } from "../../../system/package-info.ts";
-import { UsageError } from "../../../system/usage.ts";
+} from "../../plan/user-modules.ts";
+import { makeFolders } from "../../system/data-dir.ts";
+import { sha256Of } from "../../system/package-info.ts";
+import { UsageError } from "../../system/usage.ts";
 
 export interface CodeOptions {
   /** Whether the user lets code of the result run. */

@@ -2,14 +2,14 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { parseAnyResult } from "../../../../reports/model/published.ts";
-import type { Result } from "../../../../reports/model/result.ts";
-import { formatCommand } from "../../../../reports/text/format.ts";
-import { codeOf } from "../../../plan/user-code.ts";
-import type { Experiment } from "../../../spec/experiment-file.ts";
-import { readInput } from "../../../system/input-file.ts";
-import { UsageError } from "../../../system/usage.ts";
-import { withoutPasswords } from "../../../system/without-passwords.ts";
+import { parseAnyResult } from "../../../reports/model/published.ts";
+import type { Result } from "../../../reports/model/result.ts";
+import { formatCommand } from "../../../reports/text/format.ts";
+import { codeOf } from "../../plan/user-code.ts";
+import type { Experiment } from "../../spec/experiment-file.ts";
+import { readInput } from "../../system/input-file.ts";
+import { UsageError } from "../../system/usage.ts";
+import { withoutPasswords } from "../../system/without-passwords.ts";
 
 /** A result with its experiment, from its file or its folder. */
 export interface EarlierResult extends Result {
