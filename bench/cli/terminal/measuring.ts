@@ -144,7 +144,7 @@ function reportFailure(
   if (failures.length > 0) return Exit.failed;
   if (isInterrupted) {
     const isEmpty = result.rows.length === 0;
-    warn(isEmpty ? "interrupted before any run had ended" : "interrupted: the result is partial");
+    warn(`interrupted: the result is partial${isEmpty ? ", and has no rows to report" : ""}`);
     return Exit.interrupted;
   }
   const reason = allowsFailedRows ? undefined : describeFailedRows(result);
