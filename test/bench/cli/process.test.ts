@@ -116,11 +116,13 @@ describe("Ctrl-C", () => {
   });
 
   test("one wish in two signals, as `timeout` sends it, gives a partial result", async () => {
+    // The signals wait for measured operations, since a result without rows is not saved.
+    const status = ["--warmup", "0", "--stats-interval-seconds", "0.1"];
     let sent = false;
     const ended = await run(
-      ["engines", "--engines", "memory", ...ENDLESS, "--out", "report"],
+      ["engines", "--engines", "memory", ...ENDLESS, ...status, "--out", "report"],
       (err, kill) => {
-        if (sent || !err.includes("memory readrandom ...")) return;
+        if (sent || !err.includes("since the start")) return;
         sent = true;
         // Two of one kind could arrive as one.
         kill("SIGTERM");
