@@ -102,8 +102,10 @@ export class Journal {
       const files = code.length > 0 && { code };
       const plan = jsonWithoutPasswords({ experiment: 1, ...origin, ...files, runs, spec });
       const lines = linesOf(text);
-      // A command that was killed before its first row must not block the folder.
-      if (lines.length === 1 && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
+      // A command that was killed before its first row must not block the folder. One that has
+      // left a partial result does, so that no other command replaces it.
+      const isBlank = lines.length === 1 && !fileSystem.existsSync(path.join(dir, "result.json"));
+      if (isBlank && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
       if (lines[0] !== undefined && !isFrom(lines[0], origin)) return undefined;
       const isSame = spec === undefined ? hasCommonRun(lines, runs) : lines[0]?.text === plan;
       if (lines.length > 0 && !isSame) return undefined;
