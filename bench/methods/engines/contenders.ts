@@ -1,5 +1,5 @@
 // Loads the stores of a comparison: engines, clusters of them, a database, and db_bench itself.
-// Those that are not installed, or do not support the suite or a setting, are skipped with a reason.
+// Those that are not installed, or do not support the suite or a setting, are skipped.
 // Two modules of the same name get new names (`mine (./a.ts)`), since their rows would otherwise
 // look like repeats.
 

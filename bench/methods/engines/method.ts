@@ -181,10 +181,9 @@ function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Prog
 function describeKept(isKept: readonly boolean[]): string {
   const kept = isKept.filter(Boolean).length;
   if (kept === 0) return "no store has finished all benchmarks, so there is nothing to continue";
-  return (
-    `${kept} of ${isKept.length} trials (all benchmarks on one store) ${kept === 1 ? "is" : "are"} kept; ` +
-    "the others would start again with their first benchmark"
-  );
+  const trials = `${kept} of ${isKept.length} trials (all benchmarks on one store)`;
+  const others = "the others would start again with their first benchmark";
+  return `${trials} ${kept === 1 ? "is" : "are"} kept; ${others}`;
 }
 
 /** Engines have the names that were asked for, and other stores those of their rows. */

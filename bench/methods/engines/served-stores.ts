@@ -16,7 +16,8 @@ import { createSuiteExecutor } from "./contenders.ts";
 
 /**
  * The store of `--store` beside the engines of a suite, if there is one. Rejects with UsageError,
- * and with StoreError when it cannot be reached, or not at these levels. A dry run does not connect.
+ * and with StoreError when it cannot be reached, or not at these levels.
+ * A dry run does not connect.
  */
 export async function connectServedStores(
   session: Session,

@@ -89,7 +89,7 @@ export const ENGINES_FIELDS = new SpecFields("engines", OWN_FIELDS, {
   ...CLUSTER_SETTINGS,
 });
 
-/** Reads the settings of the engines alone: `parseClusters` has other rules for those of clusters. */
+/** Reads the settings of engines alone: `parseClusters` has other rules for those of clusters. */
 export const FIELDS_WITHOUT_CLUSTER = new SpecFields("engines", OWN_FIELDS, SETTINGS);
 
 /** A spec with its defaults, as far as it is not read as settings. */

@@ -94,6 +94,9 @@ describe("an interrupted comparison", () => {
     expect([exit, readResult(out).rows.length]).toEqual([130, 2]);
     expect(err).toContain("there is nothing to continue");
     expect(err).not.toContain("go on with");
+    // Only the same command may replace the partial result.
+    await expectRefused(["--engines", "hashlog", ...SUITE], out, /holds the runs of another/);
+    expect(await engines(["--engines", "memory", ...SUITE], out)).toMatchObject({ exit: 0 });
   });
 
   async function expectRefused(args: readonly string[], out: string, message: RegExp) {
@@ -139,9 +142,11 @@ describe("an interrupted comparison", () => {
       engine,
       `import fs from "node:fs";
        import { memoryModule } from ${JSON.stringify(path.resolve("engines/memory/memory.ts"))};
-       const hasTrial = () => fs.existsSync(${journal}) && /"rows"/.test(fs.readFileSync(${journal}));
+       const journal = ${journal};
+       const hasTrial = () => fs.existsSync(journal) && /"rows"/.test(fs.readFileSync(journal));
        export const engine = { ...memoryModule, name: "hanging", open: (options) => {
-         if (!hasTrial() || !fs.existsSync(${JSON.stringify(marker)})) return memoryModule.open(options);
+         const hangs = hasTrial() && fs.existsSync(${JSON.stringify(marker)});
+         if (!hangs) return memoryModule.open(options);
          console.error("hangs now");
          return new Promise(() => setInterval(() => {}, 1000));
        } };`,
@@ -163,7 +168,7 @@ describe("an interrupted comparison", () => {
   }, 120_000);
 });
 
-test("a store that fails takes no further part, and is tried again by the same command", async () => {
+test("a store that fails takes no further part, and the same command retries it", async () => {
   const out = nameFolder();
   const failed = await engines(TWICE, out, ({ engine }) => {
     if (engine === "hashlog") throw new Error("planted");
