@@ -198,7 +198,7 @@ async function* executeRuns(
   }
 }
 
-/** Executes a run on a target that exists, as in virtual time (cli/run-thread.ts). */
+/** Executes a run on a target that exists, as in virtual time (worker/run-thread.ts). */
 export function executeOn(target: RunTarget, run: PlannedRun, observer: RunObserver): Promise<Row> {
   const execute = () => onlyRow(executeOnOneFilling(target, [run], observer));
   return target.live?.(execute) ?? execute();

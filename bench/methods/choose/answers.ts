@@ -36,7 +36,9 @@ export interface Answered {
   readonly file?: string | undefined;
 }
 
-/** Whether nothing could be measured for the answer: no engine, or with `--try` not the defaults. */
+/**
+ * Whether nothing could be measured for the answer: no engine, or with `--try` not the defaults.
+ */
 export function hasFailed({ tuning, isAllFailed }: Answered): boolean {
   return tuning === undefined ? isAllFailed === true : tuning.verdict === "failed";
 }

@@ -1,7 +1,7 @@
 // `ringbench new`: writes a starter project.
 //
-//  1. Plan the files (new-engine.ts, new-gate.ts), and refuse if any of them exists.
-//  2. Pack ringbench for the project (new-tarball.ts).
+//  1. Plan the files (engine.ts, gate.ts), and refuse if any of them exists.
+//  2. Pack ringbench for the project (tarball.ts).
 //  3. Write all files, or none.
 
 import fs from "node:fs";
