@@ -1,14 +1,13 @@
 // `ringbench/bench`: runs benchmarks from a program. docs/library.md is its manual.
 
-export type { ChooseDocument } from "../reports/model/choose.ts";
-export type { QuorumDocument } from "../reports/model/quorum.ts";
 export type { Result, Row } from "../reports/model/result.ts";
 export {
-  type Answered,
   type BenchOptions,
+  type ChooseOutput,
   choose,
   type Plan,
   plan,
+  type QuorumOutput,
   quorum,
   type RunOptions,
   run,

@@ -123,7 +123,7 @@ async function runLibraryExamples(home: string): Promise<void> {
   const { stdout, stderr } = await node("bench.mts");
   expect(stderr).toBe("");
   expect(stdout.match(/^(lsm|hashlog) \d/gm)).toHaveLength(6);
-  expect(stdout).toMatch(/results\/first\/report\.html\n$/);
+  expect(stdout).toMatch(/results\/[\w-]+\/report\.html\n$/);
 
   symlinkSync(join(ROOT, "node_modules", "vitest"), join(home, "node_modules", "vitest"));
   const runTest = (limit: string) => {

@@ -1,8 +1,9 @@
 // The functions of the library that plan and measure. Each loads its method when it is first
 // called, so that importing the library is quick and `require` can load it.
 
-import type { ChooseDocument } from "../../reports/model/choose.ts";
-import type { QuorumDocument } from "../../reports/model/quorum.ts";
+import type { Choice } from "../../reports/model/choice.ts";
+import type { TuningDocument } from "../../reports/model/choose.ts";
+import type { QuorumSweep } from "../../reports/model/quorum.ts";
 import type { Result } from "../../reports/model/result.ts";
 import type { BenchEvent } from "../run/events.ts";
 import type { ChooseSpec, ExperimentSpec, QuorumSpec } from "./spec-types.ts";
@@ -25,16 +26,18 @@ export interface RunOptions extends BenchOptions {
   readonly allowCommands?: boolean | undefined;
 }
 
+type Factors = Readonly<Record<string, string | number>>;
+
 export interface Plan {
   /** In the order of execution. */
   readonly runs: readonly {
     readonly engine: string;
     readonly workload: string;
     readonly target: string;
-    /** 1-based. */
-    readonly repeat: number;
+    /** The 1-based number of the repeat, as in its row. */
+    readonly run: number;
     /** The settings in which it differs from other runs. */
-    readonly factors: Readonly<Record<string, string | number>>;
+    readonly factors: Factors;
   }[];
   /** The reasons why combinations of settings cannot run. */
   readonly leftOut: readonly string[];
@@ -42,10 +45,25 @@ export interface Plan {
   readonly estimatedMs: number;
 }
 
-export interface Answered<Answer> {
-  /** The document that the command prints with `--json`. */
-  readonly answer: Answer;
-  /** The runs behind it, for `writeReport`. */
+/** One for each combination of the values that the spec lists, with those that differ. */
+type Answers<Answer> = readonly (Answer & { readonly factors: Factors })[];
+
+export interface ChooseOutput {
+  /**
+   * Which engine to use, as `choose --json` has it. There is none with `try`, if the signal came
+   * too early for one, or if none of the engines is installed.
+   */
+  readonly choices: Answers<Choice>;
+  /** With `try`: which settings to use. */
+  readonly tunings: Answers<TuningDocument>;
+  /** The runs behind the answers, for `writeReport`. */
+  readonly result: Result;
+}
+
+export interface QuorumOutput {
+  /** The measured quorums and the advice, as `quorum --json` has them. */
+  readonly sweeps: Answers<QuorumSweep>;
+  /** The runs behind the answers, for `writeReport`. */
   readonly result: Result;
 }
 
@@ -75,15 +93,14 @@ export async function plan(spec: ExperimentSpec, options: RunOptions = {}): Prom
 }
 
 /**
- * Finds the best engine for a kind of traffic, as `ringbench choose` does. `answer` is undefined if
- * the signal came too early for one, or if none of the engines is installed.
+ * Finds the best engine for a kind of traffic, as `ringbench choose` does.
  *
  * @throws BenchError for a wrong spec, before anything runs; and if no engine can be measured
  */
 export async function choose(
   spec: ChooseSpec,
   options: Omit<RunOptions, "allowCommands"> = {},
-): Promise<Answered<ChooseDocument | undefined>> {
+): Promise<ChooseOutput> {
   const { Call } = await import("./call.ts");
   const { CHOOSE_FIELDS } = await import("../methods/choose/spec.ts");
   const { prepareChoose } = await import("../methods/choose/method.ts");
@@ -95,7 +112,14 @@ export async function choose(
     // An engine that fails is ruled out by the answer, which stands for the others.
     (outcome) => outcome.details.answers.find(hasFailed)?.choice.answer.text,
   );
-  return { answer: details.document, result };
+  const { document = { answers: [] } } = details;
+  const answers: Answers<Choice | TuningDocument> =
+    "answers" in document ? document.answers : [{ ...document, factors: {} }];
+  return {
+    choices: answers.filter((each) => "answer" in each),
+    tunings: answers.filter((each) => "verdict" in each),
+    result,
+  };
 }
 
 /**
@@ -103,10 +127,7 @@ export async function choose(
  *
  * @throws BenchError for a wrong spec, before anything runs; and for a run that fails
  */
-export async function quorum(
-  spec: QuorumSpec,
-  options: BenchOptions = {},
-): Promise<Answered<QuorumDocument>> {
+export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Promise<QuorumOutput> {
   const { Call } = await import("./call.ts");
   const { QUORUM_FIELDS } = await import("../methods/quorum/spec.ts");
   const { prepareQuorum } = await import("../methods/quorum/method.ts");
@@ -114,5 +135,7 @@ export async function quorum(
   const { result, details } = await call.measure((session) => {
     return prepareQuorum(QUORUM_FIELDS.parse(spec), { dir: options.dir }, session);
   });
-  return { answer: details.document, result };
+  const { document } = details;
+  const sweeps = "answers" in document ? document.answers : [{ ...document, factors: {} }];
+  return { sweeps, result };
 }

@@ -46,6 +46,7 @@ export class Call {
   readonly #names: readonly string[];
   /** Aborted, with the error as its reason, if `onEvent` throws. */
   readonly #listenerFailure = new AbortController();
+  #hasEnded = false;
 
   /** Throws BenchError for wrong options. @param extra those that not every function has */
   constructor(options: Options, extra: readonly OptionName[], fields: readonly Field[] = []) {
@@ -73,7 +74,7 @@ export class Call {
       return planBenchmark(method, context, async ({ runs, leftOut }, describe) => ({
         runs: (runs as readonly ExperimentRun[]).map((run) => {
           const { engine, workload, target, repeat, factors } = run;
-          return { engine, workload: workload.name, target, repeat, factors };
+          return { engine, workload: workload.name, target, run: repeat, factors };
         }),
         leftOut,
         estimatedMs: (await describe()).estimatedMs,
@@ -95,8 +96,14 @@ export class Call {
       listenerFailure.throwIfAborted();
       throw translateError(error, this.#names);
     });
+    this.#hasEnded = true;
     listenerFailure.throwIfAborted();
     return value;
+  }
+
+  #failLate(error: unknown): void {
+    if (this.#hasEnded) throw error;
+    this.#listenerFailure.abort(error);
   }
 
   #createContext(signal: AbortSignal): BenchContext {
@@ -112,7 +119,9 @@ export class Call {
       allowMemoryLimits: async () => checkCanLimitMemory(),
       emit: (event) => {
         try {
-          if (!failure.signal.aborted) onEvent?.(event);
+          const returned: unknown = failure.signal.aborted ? undefined : onEvent?.(event);
+          // Nothing waits for an asynchronous listener, but its error counts while the call lasts.
+          if (returned instanceof Promise) returned.catch((error) => this.#failLate(error));
         } catch (error) {
           failure.abort(error);
         }

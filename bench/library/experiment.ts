@@ -21,10 +21,16 @@ export function createMethod(
   };
 }
 
+const OPTIONS = ["signal", "onEvent", "out", "dir", "keep", "allowCommands"];
+
 /** JSON is a subset of YAML. Throws UsageError for values that JSON would drop or change. */
 function serialize(spec: unknown): string {
   if (!isPlainObject(spec)) {
     throw new UsageError('the spec must be an object, such as { workload: "workloada" }');
+  }
+  const option = OPTIONS.find((name) => name in spec);
+  if (option !== undefined) {
+    throw new UsageError(`${option}: it is an option; move it to the second argument`);
   }
   checkValue(spec, "", []);
   return JSON.stringify(spec, null, 2);

@@ -21,23 +21,21 @@ export function readResult(path: string): Promise<Result> {
 }
 
 /**
- * Writes the page, the JSON and the CSV files of a report, as `ringbench report` does. The files of
- * an earlier report in the folder are replaced. Resolves to the path of the page.
+ * Writes the page, the JSON and the CSV files of a report, as `ringbench report` does. Resolves to
+ * the path of the page.
  *
  * @param results several are compared in one report
- * @throws BenchError if the folder cannot be written
+ * @param dir the default is `results/<time>`
+ * @throws BenchError if the folder holds another result, or cannot be written
  */
-export function writeReport(results: Result | readonly Result[], dir: string): Promise<string> {
+export function writeReport(results: Result | readonly Result[], dir?: string): Promise<string> {
   return translateErrors(async () => {
     const stored = listResults(results);
-    if (typeof dir !== "string" || dir === "") {
-      throw createUsageError("writeReport needs a folder as its second argument");
+    if (dir !== undefined && (typeof dir !== "string" || dir === "")) {
+      throw createUsageError("the second argument of writeReport must be the path of a folder");
     }
-    const { updateClaims } = await import("../methods/claims/evaluate.ts");
-    const { saveReport } = await import("../run/save-report.ts");
-    const { checkFolder } = await import("../system/folders.ts");
-    checkFolder("the folder", dir);
-    return saveReport(dir, stored, stored.map(updateClaims));
+    const { writeNewReport } = await import("./write-report.ts");
+    return writeNewReport(stored, dir);
   });
 }
 
@@ -46,8 +44,7 @@ export function listResults(given: Result | readonly Result[]): readonly Result[
   const results = [given].flat() as (Result | undefined)[];
   const isResult = (each: Result | undefined) => Array.isArray(each?.rows) && "environment" in each;
   if (results.length > 0 && results.every(isResult)) return results as Result[];
-  const hint =
-    "await `run` or `readResult`, or take `result` from the value of `choose` or `quorum`";
+  const hint = "await `run` or `readResult` first";
   throw createUsageError(`the first argument must be a result, or a list of them: ${hint}`);
 }
 

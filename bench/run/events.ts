@@ -10,8 +10,8 @@ export type BenchEvent =
   | { readonly type: "warning"; readonly message: string }
   /** A line about the plan, or about work that is left out. */
   | { readonly type: "info"; readonly message: string }
-  /** Measuring begins. `runs` is absent if their number depends on the results. */
-  | { readonly type: "plan"; readonly runs?: number }
+  /** Measuring begins. The number of runs that are left is absent if the results decide it. */
+  | { readonly type: "plan"; readonly runCount?: number }
   /** The time until the end of the whole benchmark. */
   | { readonly type: "estimate"; readonly remainingMs: number }
   /** A phase is the loading of a store, or a measured run. Several may be in progress at once. */

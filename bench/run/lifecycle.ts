@@ -132,7 +132,7 @@ async function measure<Details>(
 
   const { summary, runs, estimatedMs } = await benchmark.describe(scheduler);
   for (const message of summary) emit({ type: "info", message });
-  emit({ type: "plan", ...(runs !== undefined && { runs }) });
+  emit({ type: "plan", ...(runs !== undefined && { runCount: runs }) });
   scheduler.begin(estimatedMs);
   const measurement = await benchmark.measure(scheduler);
 

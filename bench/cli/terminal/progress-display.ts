@@ -85,7 +85,7 @@ export class ProgressDisplay {
     if (event.type === "warning") this.warn(event.message);
     else if (event.type === "info") this.printLine(event.message);
     else if (event.type === "output") this.#printOutput(event.text);
-    else if (event.type === "plan") this.#runs = event.runs;
+    else if (event.type === "plan") this.#runs = event.runCount;
     else if (this.#options.isQuiet) return;
     else if (event.type === "estimate") this.#updateEstimate(event.remainingMs);
     else if (event.type === "phase-start") this.#start(event.phase, event.label, event.isMeasured);

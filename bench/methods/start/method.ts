@@ -7,6 +7,7 @@
 //  3. Every R and W of a cluster is measured in virtual time.
 
 import path from "node:path";
+import { formatRoughly } from "../../../reports/text/format.ts";
 import { factorsText } from "../../plan/plan-text.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
@@ -146,7 +147,7 @@ async function describePlan(
   const then = sweep.length === 0 ? "" : ", then the quorums";
   return {
     estimatedMs: enginesMs + (await scheduler.estimateMs(sweep)),
-    summary: [`about ${seconds * comparisons.length} s for the engines${then}`],
+    summary: [`about ${formatRoughly(enginesMs)} for the engines${then}`],
     details: [
       `engines: ${listNames(engines).join(", ")}`,
       `workloads: ${listNames(workloads).toSorted().join(", ")}`,

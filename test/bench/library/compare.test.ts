@@ -44,6 +44,7 @@ test("two runs rank nothing, however far apart they are", () => {
 test("a comparison of two results states that their runs were not interleaved", () => {
   const results = [createResult({ a: [100, 101, 99] }), createResult({ b: [200, 203, 198] })];
   expect(compare(results)[0]!.text).toContain("were not interleaved");
+  expect(() => compare(results[0]!, results[1] as never)).toThrow("compare([a, b])");
 });
 
 test("a result of choose keeps its own verdict", () => {

@@ -63,7 +63,7 @@ test("an experiment has the rows of the command, and leaves its caller as it was
   expect(fs.readdirSync(dir)).toEqual([]);
   const rows = events.flatMap((event) => (event.type === "row" ? [event.row] : []));
   expect(new Set(rows)).toEqual(new Set(result.rows));
-  expect(events).toContainEqual({ type: "plan", runs: 2 });
+  expect(events).toContainEqual({ type: "plan", runCount: 2 });
 
   const file = path.join(dir, "same.yaml");
   fs.writeFileSync(file, JSON.stringify(SPEC));
@@ -79,6 +79,10 @@ test("a report can be read again, and the command repeats its result", async () 
   const folder = path.join(dir, "report");
   expect(await writeReport(result, folder)).toBe(path.join(folder, "report.html"));
   expect(await readResult(folder)).toEqual(JSON.parse(JSON.stringify(result)));
+  await writeReport(await readResult(folder), folder);
+  const refused = await catchError(writeReport({ ...result, title: "another" }, folder));
+  expect(refused.message).toContain("result.json is another result");
+  expect((await readResult(folder)).title).toBe(result.title);
   const { out } = await cli("run", folder, "--json", "--out", path.join(dir, "again"));
   expect(JSON.parse(out).rows.map(describeRow)).toEqual(result.rows.map(describeRow));
 });
@@ -96,6 +100,7 @@ test.each([
   [{ workload: "workloada", claims: ["lsm p98x < 1 ms"] }, /^claims\[0\]: /],
   [{ workload: "workloada", repeat: Number.NaN }, "repeat: NaN is not a text, a number"],
   [{ workload: "workloada", engine: { name: "a", open() {} } }, /^engine\.open: .* by its path$/],
+  [{ workload: "workloada", out: "x" }, "out: it is an option"],
   [{}, 'setting "workload" is missing'],
   ["quorum", "the spec must be an object"],
 ])("the wrong spec %j is refused before anything runs", async (spec, message) => {
@@ -183,11 +188,14 @@ test("an error of the listener ends the benchmark, and is the error of the call"
   };
   await expect(run(IN_PROCESS, { dir, onEvent })).rejects.toBe(planted);
   expect([rows, fs.readdirSync(dir)]).toEqual([1, []]);
+  await expect(run(IN_PROCESS, { dir, onEvent: () => Promise.reject(planted) })).rejects.toBe(
+    planted,
+  );
 });
 
 test("a plan lists the runs without measuring them", async () => {
   const { runs, leftOut, estimatedMs } = await plan({ ...SPEC, repeat: 2 }, { dir });
-  const names = runs.map(({ engine, workload, repeat }) => `${repeat} ${engine} ${workload}`);
+  const names = runs.map(({ engine, workload, run }) => `${run} ${engine} ${workload}`);
   expect(names.toSorted()).toEqual(
     ["1 hashlog", "1 lsm", "2 hashlog", "2 lsm"].map((name) => `${name} workloadb`),
   );
@@ -196,17 +204,17 @@ test("a plan lists the runs without measuring them", async () => {
 });
 
 test("quorum gives the document of the command", async () => {
-  const { answer, result } = await quorum({ n: 2, operations: 200, records: 100, p99: "1s" });
+  const { sweeps, result } = await quorum({ n: 2, operations: 200, records: 100, p99: "1s" });
   const args = ["--n", "2", "--operations", "200", "--records", "100", "--p99", "1s", "--json"];
   const expected = JSON.parse((await cli("quorum", ...args)).out);
-  expect(JSON.parse(JSON.stringify(answer))).toEqual(expected);
+  expect(JSON.parse(JSON.stringify(sweeps))).toEqual([{ ...expected, factors: {} }]);
   expect(result.rows).toHaveLength(4);
 });
 
 test("choose answers, and its result records the spec", async () => {
   const spec = { engines: ["memory"], reads: "100%", data: "100KB", seconds: 1 } as const;
-  const { answer, result } = await choose(spec, { dir });
-  expect(answer).toMatchObject({ answer: { engines: ["memory"] } });
+  const { choices, tunings, result } = await choose(spec, { dir });
+  expect([choices.map(({ answer }) => answer.engines), tunings]).toEqual([[["memory"]], []]);
   expect(result.experiment).toMatchObject({ choose: { engines: "memory", reads: "100%" } });
   expect(fs.readdirSync(dir)).toEqual([]);
 });

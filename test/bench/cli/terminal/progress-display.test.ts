@@ -47,7 +47,7 @@ function setUp({ isTTY = true, columns = 80, ...options }: Setup = {}) {
 describe("on a terminal", () => {
   test("a phase has one line, which its result replaces; only measured phases are counted", () => {
     const { display, terminal, screen, begin, estimate } = setUp({ columns: 100 });
-    display.onEvent({ type: "plan", runs: 2 });
+    display.onEvent({ type: "plan", runCount: 2 });
     estimate(58);
     const phase = begin("lsm load", false);
     expect(screen()).toEqual(["lsm load ..., about 60 s left"]);
@@ -151,7 +151,7 @@ describe("on a narrow terminal", () => {
 describe("plain output", () => {
   test("has a line for each phase and for every ten seconds, and no control characters", () => {
     const { display, terminal, screen, begin, wait, estimate } = setUp({ isTTY: false });
-    display.onEvent({ type: "plan", runs: 2 });
+    display.onEvent({ type: "plan", runCount: 2 });
     estimate(11);
     const phase = begin("lmdb readrandom");
     for (let second = 0; second < 19; second++) {

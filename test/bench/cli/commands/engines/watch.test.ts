@@ -99,7 +99,7 @@ describe("the view", () => {
       { stderr: stream, clock, colour: false, warn },
       { isWatching: watch },
     );
-    display.onEvent({ type: "plan", runs: 2 });
+    display.onEvent({ type: "plan", runCount: 2 });
     return { ...emitPhases(display.onEvent), onState: display.onState, warn: display.warn };
   }
 

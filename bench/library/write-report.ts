@@ -1,0 +1,35 @@
+// Writes the report of a program. It never replaces another result, which may be the only copy.
+
+import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
+import { parseAnyResult } from "../../reports/model/published.ts";
+import type { Result } from "../../reports/model/result.ts";
+import { timestampName } from "../measure/result.ts";
+import { updateClaims } from "../methods/claims/evaluate.ts";
+import { saveReport } from "../run/save-report.ts";
+import { checkFolder } from "../system/folders.ts";
+import { readInput } from "../system/input-file.ts";
+import { UsageError } from "../system/usage.ts";
+
+export function writeNewReport(results: readonly Result[], given?: string): Promise<string> {
+  const dir = given ?? findFreeFolder();
+  checkFolder("the folder", dir);
+  for (const [i, result] of results.entries()) {
+    const file = path.join(dir, results.length > 1 ? `result-${i + 1}.json` : "result.json");
+    if (!nodeFileSystem.existsSync(file)) continue;
+    const [held, own] = [readInput(file), JSON.stringify(result)].map((text) => {
+      return parseAnyResult(text, file);
+    });
+    if (isDeepStrictEqual(held, own)) continue;
+    throw new UsageError(`${file} is another result: choose another folder, or remove it`);
+  }
+  return saveReport(dir, results, results.map(updateClaims));
+}
+
+function findFreeFolder(): string {
+  const base = path.join("results", timestampName(wallClockMs()));
+  let dir = base;
+  for (let i = 2; nodeFileSystem.existsSync(dir); i++) dir = `${base}-${i}`;
+  return dir;
+}
