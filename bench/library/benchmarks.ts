@@ -73,6 +73,7 @@ export interface QuorumOutput {
  * @throws BenchError for a wrong spec, before anything runs; and for a run that fails
  */
 export async function run(spec: ExperimentSpec, options: RunOptions = {}): Promise<Result> {
+  [spec, options] = copyArguments(spec, options);
   const { Call } = await import("./call.ts");
   const call = new Call(options, ["keep", "allowCommands"]);
   const { createMethod } = await import("./experiment.ts");
@@ -86,6 +87,7 @@ export async function run(spec: ExperimentSpec, options: RunOptions = {}): Promi
  * @throws BenchError for a wrong spec
  */
 export async function plan(spec: ExperimentSpec, options: RunOptions = {}): Promise<Plan> {
+  [spec, options] = copyArguments(spec, options);
   const { Call } = await import("./call.ts");
   const call = new Call(options, ["keep", "allowCommands"]);
   const { createMethod } = await import("./experiment.ts");
@@ -101,6 +103,7 @@ export async function choose(
   spec: ChooseSpec,
   options: Omit<RunOptions, "allowCommands"> = {},
 ): Promise<ChooseOutput> {
+  [spec, options] = copyArguments(spec, options);
   const { Call } = await import("./call.ts");
   const { CHOOSE_FIELDS } = await import("../methods/choose/spec.ts");
   const { prepareChoose } = await import("../methods/choose/method.ts");
@@ -128,6 +131,7 @@ export async function choose(
  * @throws BenchError for a wrong spec, before anything runs; and for a run that fails
  */
 export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Promise<QuorumOutput> {
+  [spec, options] = copyArguments(spec, options);
   const { Call } = await import("./call.ts");
   const { QUORUM_FIELDS } = await import("../methods/quorum/spec.ts");
   const { prepareQuorum } = await import("../methods/quorum/method.ts");
@@ -138,4 +142,15 @@ export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Prom
   const { document } = details;
   const sweeps = "answers" in document ? document.answers : [{ ...document, factors: {} }];
   return { sweeps, result };
+}
+
+/** A call may wait long for its turn, while the caller reuses its objects for the next one. */
+function copyArguments<Spec, Options>(spec: Spec, options: Options): [Spec, Options] {
+  const copied = typeof options === "object" && options !== null ? { ...options } : options;
+  try {
+    return [structuredClone(spec), copied];
+  } catch {
+    // The checks of the spec name the value that cannot be copied.
+    return [spec, copied];
+  }
 }

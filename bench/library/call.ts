@@ -19,6 +19,7 @@ import { type Field, specName } from "../spec/fields.ts";
 import { checkCanLimitMemory } from "../system/memory-group.ts";
 import { Exit } from "../system/usage.ts";
 import { BenchError, createUsageError } from "./error.ts";
+import { checkCodeUnchanged } from "./loaded-code.ts";
 import { translateError } from "./translate-error.ts";
 
 const OPTION_TYPES = {
@@ -61,7 +62,12 @@ export class Call {
     method: Method<Details>,
     describeFailure = ({ result }: Outcome<Details>) => describeFailedRows(result),
   ): Promise<Outcome<Details>> {
-    const outcome = await this.#enqueue((context) => runBenchmark(method, context));
+    const checked: Method<Details> = async (session) => {
+      const benchmark = await method(session);
+      checkCodeUnchanged(benchmark.engines);
+      return benchmark;
+    };
+    const outcome = await this.#enqueue((context) => runBenchmark(checked, context));
     const { result, failures, isInterrupted } = outcome;
     if (failures.length > 0) throw translateError(failures[0], this.#names, result);
     const reason = isInterrupted ? undefined : describeFailure(outcome);
@@ -141,6 +147,8 @@ function checkOptions(options: unknown, known: readonly OptionName[]): void {
     if (option === "signal" && !(value instanceof AbortSignal)) {
       throw createUsageError("the option signal must be an AbortSignal, such as controller.signal");
     }
+    if (value === "")
+      throw createUsageError(`the option ${name} is empty: name a folder, or omit it`);
     const type = OPTION_TYPES[option];
     if (typeof value !== type) throw createUsageError(`the option ${name} must be a ${type}`);
   }

@@ -44,7 +44,7 @@ export interface Comparison {
 export function compare(results: Result | readonly Result[], ...others: never[]): Comparison[] {
   if (others.length > 0) throw createUsageError("several results go in one list: compare([a, b])");
   const measured = listResults(results).map(measuredOf);
-  if (measured.length === 1 && Object.keys(measured[0]!.choices ?? {}).length > 0) {
+  if (measured.some(({ choices = {} }) => Object.keys(choices).length > 0)) {
     // Their runs end once they are decisive, which the test for a fixed number does not allow for.
     throw createUsageError("this result of choose or start has its own verdicts: read `choices`");
   }

@@ -1,5 +1,6 @@
 // Reads the object of a program as an experiment, with the parser and the checks of a file.
 
+import { namedIn } from "../methods/experiment/earlier-result.ts";
 import {
   type ExperimentDetails,
   type ExperimentOptions,
@@ -9,6 +10,7 @@ import type { Method } from "../run/benchmark.ts";
 import { parseExperiment } from "../spec/experiment-file.ts";
 import { inFile } from "../spec/experiment-input.ts";
 import { UsageError } from "../system/usage.ts";
+import { checkCodeUnchanged } from "./loaded-code.ts";
 
 export function createMethod(
   spec: unknown,
@@ -16,6 +18,8 @@ export function createMethod(
 ): Method<ExperimentDetails> {
   return async (session) => {
     const experiment = await inFile(undefined, () => parseExperiment(serialize(spec)));
+    // Planning loads the modules, even if it then fails.
+    checkCodeUnchanged(namedIn(experiment).code.map((engine) => ({ engine })));
     const options = { title: "Experiment", dir, keep, allowCommands };
     return prepareExperiment(experiment, options, session);
   };

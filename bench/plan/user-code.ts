@@ -24,17 +24,26 @@ export function storeAdapter({ store }: Pick<PlannedRun, "store">): string[] {
   return module === undefined ? [] : [module];
 }
 
-/** A module of the user, and the hash of its text and its imports. */
+/** The model of latencies of a simulated cluster, which may be the name of a file. */
+export function latencyInput({ cluster }: Pick<PlannedRun, "cluster">): string[] {
+  return cluster?.latency === undefined ? [] : [cluster.latency];
+}
+
+/** A module or input file of the user, and the hash of its text and its imports. */
 export interface CodeFile {
   readonly path: string;
   readonly sha256: string;
 }
 
-/** The hashes of the code of a run, which is another run once its code has changed. */
+/** The hashes of the files of a run, which is another run once one of them has changed. */
 export function codeHashes(
-  run: Pick<PlannedRun, "engine" | "engineSettings" | "store">,
+  run: Pick<PlannedRun, "engine" | "engineSettings" | "store" | "cluster">,
   files: readonly CodeFile[],
 ): string[] {
-  const names = [...codeOf(run.engine, run.engineSettings), ...storeAdapter(run)];
+  const names = [
+    ...codeOf(run.engine, run.engineSettings),
+    ...storeAdapter(run),
+    ...latencyInput(run),
+  ];
   return files.filter(({ path }) => names.includes(path)).map(({ sha256 }) => sha256);
 }

@@ -9,7 +9,7 @@ import { initSync, parse } from "es-module-lexer";
 import type { Result } from "../../reports/model/result.ts";
 import { sha256Of } from "../system/package-info.ts";
 import { type EngineRun, isOpened } from "./engine-defaults.ts";
-import { type CodeFile, codeOf, storeAdapter } from "./user-code.ts";
+import { type CodeFile, codeOf, latencyInput, storeAdapter } from "./user-code.ts";
 
 export type UserModule = NonNullable<Result["modules"]>[number];
 
@@ -32,8 +32,16 @@ export function collectModules(runs: readonly CodeRun[], withCode: boolean): Use
 
 /** One hash for each module of the user that the runs load, which covers its imports. */
 export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
-  const names = new Set([...moduleNames(runs), ...runs.flatMap(storeAdapter)]);
-  return [...names].flatMap((name) => {
+  return hashFiles([...moduleNames(runs), ...runs.flatMap(storeAdapter)]);
+}
+
+/** The hashes of the code, and of the files of latencies, which runs read by their names. */
+export function hashInputs(runs: readonly CodeRun[]): CodeFile[] {
+  return [...hashCode(runs), ...hashFiles(runs.flatMap(latencyInput))];
+}
+
+function hashFiles(names: readonly string[]): CodeFile[] {
+  return [...new Set(names)].flatMap((name) => {
     const files = readModule(name);
     return files.length === 0 ? [] : [{ path: name, sha256: combineHashes(files) }];
   });

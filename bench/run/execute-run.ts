@@ -558,7 +558,7 @@ class Execution {
   get #dataBytes(): Pick<Row, "dataBytes"> {
     const { loadedBytes, account } = this.#on;
     const isSame = account.inserted + account.deleted === 0;
-    return loadedBytes === undefined || !isSame ? {} : { dataBytes: loadedBytes };
+    return !loadedBytes || !isSame ? {} : { dataBytes: loadedBytes };
   }
 
   #staleness({ oracle, promise, keepsWrites }: JudgedStore): Staleness {

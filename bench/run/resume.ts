@@ -1,20 +1,31 @@
 // Opens the journal in the output folder of a benchmark, so that an interrupted one can continue.
 
 import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
-import type { Row } from "../../reports/model/result.ts";
-import { hashCode } from "../plan/user-modules.ts";
+import type { Result, Row } from "../../reports/model/result.ts";
+import { hashInputs } from "../plan/user-modules.ts";
 import { makeFolders } from "../system/data-dir.ts";
 import { checkReportFolder } from "../system/folders.ts";
 import { removeFolders } from "../system/resources.ts";
 import { UsageError } from "../system/usage.ts";
+import { jsonWithoutPasswords } from "../system/without-passwords.ts";
 import type { Benchmark, Session } from "./benchmark.ts";
-import { Journal, type JournalSession } from "./journal.ts";
-import { checkResume, type OpenJournal, traceRows } from "./row-origins.ts";
+import { Journal, type JournalPlan, type JournalSession } from "./journal.ts";
+import { checkResume, type OpenJournal, readSavedResult, traceRows } from "./row-origins.ts";
 
 /** Throws UsageError unless the folder is free for a result, or has a journal to continue. */
 export function checkResumableFolder(out: string | undefined): void {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) checkReportFolder(out);
+}
+
+/** Whether the benchmark may replace this result; true if there is none. */
+function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
+  if (saved === undefined) return true;
+  if (plan.spec === undefined) return saved.kind === "experiment";
+  return (
+    saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(jsonWithoutPasswords(spec)))
+  );
 }
 
 export class Resume {
@@ -35,7 +46,7 @@ export class Resume {
    * if the folder has rows that cannot be combined with new ones.
    */
   static open(
-    { journal: plan, engines }: Benchmark<unknown>,
+    { journal: plan, engines, spec }: Benchmark<unknown>,
     { out, earlier, defer }: Session,
     session: JournalSession,
   ): Resume | undefined {
@@ -43,7 +54,7 @@ export class Resume {
     checkResumableFolder(out);
     const made = makeFolders(out);
     defer(() => removeFolders(made));
-    const journal = Journal.open(nodeFileSystem, out, plan, hashCode(engines));
+    const journal = Journal.open(nodeFileSystem, out, plan, hashInputs(engines));
     if (journal === undefined) {
       throw new UsageError(
         `--out ${out} holds the runs of another experiment, or of another version: ` +
@@ -53,6 +64,8 @@ export class Resume {
     const open = { out, journal, session };
     const resume = new Resume(open, plan.spec !== undefined);
     defer(() => resume.#close());
+    // Another command may have written its result beside the journal.
+    if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
     checkResume(open, plan, earlier);
     journal.beginSession(session, wallClockMs);
     return resume;

@@ -116,7 +116,7 @@ function unknownOriginWarning(count: number): string {
 }
 
 /** Undefined if the folder has no result, or a damaged one, which the journal can replace. */
-function readSavedResult(out: string): Result | undefined {
+export function readSavedResult(out: string): Result | undefined {
   const file = path.join(out, "result.json");
   try {
     return fs.existsSync(file) ? parseAnyResult(readInput(file), file) : undefined;

@@ -237,6 +237,9 @@ function parseValue(field: Field, value: unknown): Spec[string] | undefined {
   if (values.some((each) => typeof each !== "string" && typeof each !== "number")) {
     throw new UsageError(`${name}: expected a text, a number, or a list of them`);
   }
+  if (field.flag.endsWith("<share>") && values.includes(1)) {
+    throw new UsageError(`${name}: 1 is ambiguous; write "100%" or "1%"`);
+  }
   if (field.isRepeatable) return values.map(String);
   if (values.length === 0) throw new UsageError(`${name}: the list is empty; name a value`);
   // Without the space, 1 and 1KiB would be read as a number with a decimal comma.

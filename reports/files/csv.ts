@@ -274,7 +274,7 @@ function medianOf(lines: readonly Line[]): Line {
       const numbers = cells.filter((cell) => typeof cell === "number");
       const end = ENDS[name];
       if (numbers.length > 0) {
-        return [name, end === undefined ? spread(numbers)!.median : end(...numbers)];
+        return [name, end === undefined ? spread(numbers)?.median : end(...numbers)];
       }
       return [name, new Set(cells).size === 1 ? cells[0] : undefined];
     }),

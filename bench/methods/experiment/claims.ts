@@ -24,6 +24,8 @@ export function nameEngines(
   names: ReadonlyMap<string, string>,
 ): ExperimentRun[] {
   return runs.map((run) => {
+    // The row of a cluster names its engine as the experiment does.
+    if (run.target !== "engine") return run;
     // The name in a row ends at its first space, where the settings begin.
     const name = names.get(run.engine)?.split(" ")[0] ?? run.engine;
     return name === run.engine ? run : { ...run, as: run.as ?? name };

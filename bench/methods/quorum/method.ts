@@ -9,7 +9,6 @@
 // and finds the finished ones in the journal.
 
 import { loadEngine } from "../../../engines/registry.ts";
-import { digestOf } from "../../../reports/model/digest.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
 import { SIMULATED } from "../../plan/fit.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -18,14 +17,12 @@ import { checkCanBeCold } from "../../run/cold.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { Spec } from "../../spec/fields.ts";
-import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { checkDataFolder } from "../../system/folders.ts";
-import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { createDocument } from "./document.ts";
 import { collectFindings, type Findings, nameQuestion } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
-import { parseQuestions, type Question } from "./questions.ts";
+import { parseQuestions } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
 import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { QuorumSurvey, surveyQuestion } from "./survey.ts";
@@ -76,7 +73,7 @@ export async function prepareQuorum(
       runs: planned.flatMap(({ runs }) => runs).map((run, index) => ({ ...run, index })),
       leftOut: [...new Set(planned.flatMap(({ leftOut }) => leftOut))],
     },
-    journal: { spec: { ...recorded, latencyFiles: hashLatencyFiles(questions) } },
+    journal: { spec: recorded },
     describe: (scheduler) => describePlan(planned, scheduler),
     async measure(scheduler) {
       const answers: Findings[] = [];
@@ -114,13 +111,6 @@ async function answerQuestion(
   const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
   await surveyQuestion(survey, question);
   return collectFindings(question, survey, leftOut);
-}
-
-/** Runs only name their file of latencies, which may have changed since an interrupt. */
-function hashLatencyFiles(questions: readonly Question[]): string[] {
-  const names = new Set(questions.flatMap(({ cluster }) => cluster.latency ?? []));
-  const files = [...names].filter((name) => !LATENCY_MODEL_NAMES.includes(name));
-  return files.map((file) => digestOf(readInput(file)));
 }
 
 /** Rejects with UsageError for an engine that the target cannot run. */

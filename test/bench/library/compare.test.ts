@@ -50,4 +50,5 @@ test("a comparison of two results states that their runs were not interleaved", 
 test("a result of choose keeps its own verdict", () => {
   const result = { ...createResult({ a: [1, 1, 1] }), choices: { mix: {} as never } };
   expect(() => compare(result)).toThrow("read `choices`");
+  expect(() => compare([createResult({ b: [1, 1, 1] }), result])).toThrow("read `choices`");
 });

@@ -118,6 +118,8 @@ test.each([
   [() => choose({ enignes: "lsm" } as object), /^enignes: .* the nearest is "engines"/],
   [() => choose({ scanLength: 0, scans: "5%" }, { dir }), /^`scanLength`/],
   [() => choose({ try: "yes" } as object), "try: expected true or false"],
+  [() => run(SPEC, { out: "" }), "the option out is empty"],
+  [() => choose({ reads: 1 }), 'write "100%" or "1%"'],
   [() => quorum({ n: 10 }), /^`n`/],
   [() => readResult(dir), "there is no result.json"],
   [() => writeReport(Promise.resolve() as never, dir), "must be a result"],
@@ -191,6 +193,55 @@ test("an error of the listener ends the benchmark, and is the error of the call"
   await expect(run(IN_PROCESS, { dir, onEvent: () => Promise.reject(planted) })).rejects.toBe(
     planted,
   );
+});
+
+test("a spec that is changed after the call does not change its benchmark", async () => {
+  const spec = { engine: "memory", workload: WORKLOAD };
+  const planned = plan(spec, { dir });
+  spec.engine = "lsm";
+  expect((await planned).runs.map(({ engine }) => engine)).toEqual(["memory"]);
+});
+
+test("an engine that was edited since an earlier call is refused", async () => {
+  const engine = changedEngine(dir, "mine", "{}");
+  const spec = { ...IN_PROCESS, engine, claims: "p50 < 100000 s" };
+  expect((await run(spec, { dir })).claims).toMatchObject([{ verdict: "holds" }]);
+  fs.appendFileSync(engine, "// edited\n");
+  expect((await catchError(run(spec, { dir }))).message).toContain("start a new process");
+});
+
+test("runs are measured again after their file of latencies has changed", async () => {
+  const latency = path.join(dir, "latency.csv");
+  const measure = async (ms: number) => {
+    const lines = [..."WARS"].map((leg) => `${leg},0,${ms}\n${leg},1,${ms}\n`);
+    fs.writeFileSync(latency, `leg,quantile,latencyMs\n${lines.join("")}`);
+    const spec = { ...IN_PROCESS, target: "sim", cluster: { latency }, repeat: 1 } as const;
+    return (await run(spec, { out: path.join(dir, "out") })).rows[0]!.latencyNs!.p50;
+  };
+  expect(await measure(1)).toBeLessThan(20e6);
+  expect(await measure(100)).toBeGreaterThan(100e6);
+});
+
+test("a trace that only writes has a report and a result that can be read", async () => {
+  const trace = path.join(dir, "puts.csv");
+  fs.writeFileSync(trace, `operation,key,size\n${"put,a,100\nput,b,100\n".repeat(20)}`);
+  const out = path.join(dir, "out");
+  await run(
+    { engine: "memory", workload: { name: "trace", trace }, load: { clients: 1 } },
+    { out },
+  );
+  expect((await readResult(out)).rows).toHaveLength(1);
+});
+
+test("a journal does not let its benchmark replace the result of another", async () => {
+  const out = path.join(dir, "out");
+  const spec = { n: 2, operations: 200, records: 100 };
+  const controller = new AbortController();
+  const onEvent = ({ type }: BenchEvent) => type === "row" && controller.abort();
+  await quorum(spec, { out, onEvent, signal: controller.signal });
+  const other = { ...(await readResult(out)), partial: false, experiment: { choose: {} } };
+  fs.writeFileSync(path.join(out, "result.json"), JSON.stringify(other));
+  expect((await catchError(quorum(spec, { out }))).message).toContain("holds a result already");
 });
 
 test("a plan lists the runs without measuring them", async () => {

@@ -1,0 +1,20 @@
+// Node caches a module for the life of the process. After an edit, a second benchmark would measure
+// the old code of an engine, and record the hash of the new one.
+
+import path from "node:path";
+import { hashCode, modulePath } from "../plan/user-modules.ts";
+import { UsageError } from "../system/usage.ts";
+
+/** The hash that each module of the user had when a benchmark first named it. */
+const firstHashes = new Map<string, string>();
+
+/** Throws UsageError if a module of these runs has changed since an earlier benchmark. */
+export function checkCodeUnchanged(runs: Parameters<typeof hashCode>[0]): void {
+  for (const { path: name, sha256 } of hashCode(runs)) {
+    const file = path.resolve(modulePath(name));
+    if (!firstHashes.has(file)) firstHashes.set(file, sha256);
+    if (firstHashes.get(file) === sha256) continue;
+    const what = `${name} has changed since this process loaded it, and Node keeps the old code`;
+    throw new UsageError(`${what}: start a new process`);
+  }
+}
