@@ -326,5 +326,5 @@ function formatSpeed({ opsPerSec, more }: Progress): string {
 }
 
 function formatDone({ finished, total }: Progress): string {
-  return total > 0 ? formatShare(finished / total) : formatCount(finished);
+  return total > 0 ? formatShare(finished / total) : `${formatCount(finished)} ops`;
 }
