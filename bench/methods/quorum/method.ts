@@ -31,6 +31,8 @@ import { measureSweep } from "./sweep.ts";
 export interface QuorumOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
   readonly dir?: string | undefined;
+  /** Flags outside of the spec, which the `config` of a result has had in every release. */
+  readonly outputFlags?: Readonly<Record<string, unknown>>;
   /** Receives the answer to each question before the next one is measured. */
   readonly onAnswer?: ((findings: Findings) => void) | undefined;
 }
@@ -44,7 +46,7 @@ export interface QuorumDetails {
 
 export async function prepareQuorum(
   spec: Spec,
-  { dir, onAnswer }: QuorumOptions,
+  { dir, outputFlags, onAnswer }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
   const values = completeSpec(spec);
@@ -86,8 +88,10 @@ export async function prepareQuorum(
         failure = findings.survey.failure;
         if (session.signal.aborted || failure !== undefined) break;
       }
+      const summary = summarizeAnswers(values, answers);
       return {
-        ...summarizeAnswers(values, answers),
+        ...summary,
+        config: { ...summary.config, ...outputFlags },
         kind: "quorum",
         seed,
         skipped: [],

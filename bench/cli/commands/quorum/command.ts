@@ -33,11 +33,13 @@ function measure(
   spec: Spec,
   { out, json }: QuorumFlags,
 ): Promise<Exit> {
+  const { save, samples } = command.opts();
+  const outputFlags = { out, json, save, samples };
   return runMeasuringCommand(context, command, {
     out,
     prepare: (session, terminal) => {
       const onAnswer = (findings: Findings) => terminal.out(formatAnswer(findings));
-      return prepareQuorum(spec, json ? {} : { onAnswer }, session);
+      return prepareQuorum(spec, { outputFlags, onAnswer: json ? undefined : onAnswer }, session);
     },
     print: ({ result, details: { document, answers } }) => {
       context.out(json ? `${JSON.stringify(document)}\n` : formatOverview(answers));
