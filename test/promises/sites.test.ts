@@ -39,6 +39,20 @@ test.each(fs.readdirSync(HOME))("the site of %s is sound, and builds", async (ar
   }
 });
 
+test.each(fs.readdirSync(HOME))("the site of %s accepts a new result", async (archive) => {
+  const site = unpackSite(archive);
+  const kept = site.files();
+  const earlier = Object.keys(kept).flatMap((name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? []);
+  const addresses = [...earlier, await site.add({ day: 1 })];
+  expect(site.files()).toMatchObject(kept);
+  const checked = await site.run("--check");
+  expect(checked.exit, checked.out).toBe(0);
+  for (const address of addresses) {
+    expect(checked.out).toContain(address);
+    expect(site.read("results.html")).toContain(`r/${address}.html`);
+  }
+});
+
 test("a claim that only an earlier method let hold does not make its repeat disagree", async () => {
   const file = path.join(unpackSite("6619346.tar.gz").dir, "data", "2026-12-26-66a21b8eab.json");
   const { exit, out } = await cli("run", file, "--out", path.join(newDir(), "again"));
