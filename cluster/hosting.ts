@@ -321,7 +321,10 @@ class RegisterStore implements KeptStore {
     const store = await EngineStore.open({ name, durability, openEngine }, folder, onFailure);
     const { engine } = store;
     const registers = new Registers({
-      ...{ runtime, keyspace, engine, watch },
+      runtime,
+      keyspace,
+      engine,
+      watch,
       lists: () => electors.all,
       votersOf: (key) => electors.votersOf(key),
       pace: (bytes) => budget.take(bytes),
@@ -403,7 +406,10 @@ class HostedStore {
     const { dir } = folder;
     const completeness = repairs && new Completeness({ folder, clock, durability, isFirstRing });
     const epochs = new ActorEpochs({
-      ...{ files, dir: path.join(dir, "epochs"), node: nodeId, nowWallMs: clock.wallMs() },
+      files,
+      dir: path.join(dir, "epochs"),
+      node: nodeId,
+      nowWallMs: clock.wallMs(),
       random: random.split("epochs").split(dir),
     });
     const { openEngine } = parts;
@@ -429,7 +435,13 @@ class HostedStore {
     // The other half is for messages that arrive late.
     const triesMaxMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
     const local: LocalKeyspace = {
-      ...{ keyspace, topology, replica, policy, hedges, onGiving, triesMaxMs },
+      keyspace,
+      topology,
+      replica,
+      policy,
+      hedges,
+      onGiving,
+      triesMaxMs,
       completeness: isWhole ? { isWhole, readsRefused: 0 } : completeness,
     };
     return new HostedStore(parts, { completeness, epochs, engine, repair, remains }, local);
@@ -441,16 +453,29 @@ class HostedStore {
     if (repair === undefined || completeness === undefined) return;
     const { runtime, onEvent, repairs, watch, keyspace } = this.#parts;
     const salvaged = {
-      ...{ runtime, keyspace: keyspace.name, replica: this.local.replica, onEvent },
+      runtime,
+      keyspace: keyspace.name,
+      replica: this.local.replica,
+      onEvent,
       remains: this.#opened.remains,
     };
     this.#rebuild = new Rebuild({
-      ...{ runtime, repair, isUp, onEvent, ...repairs!.limits },
+      runtime,
+      repair,
+      isUp,
+      onEvent,
+      ...repairs!.limits,
       salvage: (isOver) => salvage(salvaged, isOver),
     });
     this.#scrubbing = new Scrubber({
-      ...{ runtime, keyspace: keyspace.name, data, index: repair.index, completeness, onEvent },
-      ...{ replica: this.local.replica, settings: repairs!.scrub },
+      runtime,
+      keyspace: keyspace.name,
+      data,
+      index: repair.index,
+      completeness,
+      onEvent,
+      replica: this.local.replica,
+      settings: repairs!.scrub,
       onLost: () => {
         // The node's answers about its keys have a gap now.
         repair.witness.interrupt();
@@ -515,7 +540,12 @@ async function openRepair(
   const { name } = keyspace;
   try {
     return await repairs!.open({
-      ...{ keyspace, topology, ...opened, watch, onEvent, epoch },
+      keyspace,
+      topology,
+      ...opened,
+      watch,
+      onEvent,
+      epoch,
       openEngine: async (dir) => {
         const engine = await openEngine(`${name}-index`, "memory", dir);
         // A lost index loses no data: it is built again.

@@ -77,7 +77,12 @@ export class ClusterNode {
     if (parts.liveness === undefined) this.#presence = this.#newPresence(cluster, seeds);
     this.liveness = parts.liveness ?? this.#presence!;
     this.#planning = new Planning({
-      ...{ runtime, liveness: this.liveness, watch, cluster, seeds, keyspaces },
+      runtime,
+      liveness: this.liveness,
+      watch,
+      cluster,
+      seeds,
+      keyspaces,
       founding: ring && foundingOwnership(cluster, ring, votersFor(ring, [])),
       dir: path.join(dir, "plan"),
       openStore: (at, use) => this.#serving!.hosting.openVotes(at, use),
@@ -93,8 +98,10 @@ export class ClusterNode {
       onBarred: (error) => this.#bar(error),
     });
     this.#router = new MessageRouter({
-      ...{ probes: runtime.probes, requests: this.#requests },
-      ...{ planning: this.#planning, presence: this.#presence },
+      probes: runtime.probes,
+      requests: this.#requests,
+      planning: this.#planning,
+      presence: this.#presence,
       send: (to, message) => this.#send(to, message),
     });
   }
@@ -268,8 +275,13 @@ export class ClusterNode {
     const nodes = (): readonly NodeId[] => nodesOf(this.ownership);
     const kind = Kind.membership;
     return new Presence({
-      ...{ runtime: this.#runtime, cluster, dir: path.join(dir, "membership"), ...membership },
-      ...{ seeds, nodes, epoch: () => this.epoch },
+      runtime: this.#runtime,
+      cluster,
+      dir: path.join(dir, "membership"),
+      ...membership,
+      seeds,
+      nodes,
+      epoch: () => this.epoch,
       send: (to, payload) => this.#send(to, { kind, keyspace: PLAN_KEYSPACE, payload }),
       onEvent: (event) => this.#tell(event),
       onEpoch: (node, epoch) => this.#planning.heardOf(node, epoch),
@@ -283,7 +295,12 @@ export class ClusterNode {
     if (autoscale === undefined) return undefined;
     const kind = Kind.scaling;
     return new Autoscaler({
-      ...{ ...autoscale, node: this, runtime: this.#runtime, cluster, keyspaces, watch },
+      ...autoscale,
+      node: this,
+      runtime: this.#runtime,
+      cluster,
+      keyspaces,
+      watch,
       dir: path.join(dir, "autoscale"),
       isUp: (node) => this.liveness.isUp(node),
       send: (to, payload) => this.#send(to, { kind, keyspace: PLAN_KEYSPACE, payload }),
@@ -293,8 +310,12 @@ export class ClusterNode {
 
   #newServing(): Serving {
     return new Serving({
-      ...{ runtime: this.#runtime, node: this.#parts, ownership: this.ownership },
-      ...{ liveness: this.liveness, requests: this.#requests, hintLimits: this.#hintLimits },
+      runtime: this.#runtime,
+      node: this.#parts,
+      ownership: this.ownership,
+      liveness: this.liveness,
+      requests: this.#requests,
+      hintLimits: this.#hintLimits,
       limits: this.#limits,
       send: (to, message) => this.#send(to, message),
       onOtherEpoch: (node, epoch) => this.#planning.onOtherEpoch(node, epoch),

@@ -64,8 +64,16 @@ export class Serving {
     this.#budget = budget;
     this.#ownership = ownership;
     this.hosting = new Hosting({
-      ...{ runtime, ownership, dir, openEngine, watch, pending, antiEntropy, budget },
-      ...{ send, onEvent },
+      runtime,
+      ownership,
+      dir,
+      openEngine,
+      watch,
+      pending,
+      antiEntropy,
+      budget,
+      send,
+      onEvent,
     });
   }
 
@@ -165,7 +173,9 @@ class Upkeep {
       if (!runtime.probes.isPlanted("return-unnoticed")) repairs?.hurry(node);
     };
     this.#handBack = new HandBack({
-      ...{ self, localKeyspaces, budget },
+      self,
+      localKeyspaces,
+      budget,
       onEvent: (event) => {
         // Anti-entropy repairs what hints could not deliver.
         if (event.expired + event.refused > 0) hurry(event.node);
@@ -173,7 +183,9 @@ class Upkeep {
       },
     });
     this.#transfers = new Transfers({
-      ...{ runtime, watch, isUp },
+      runtime,
+      watch,
+      isUp,
       keyspaces: () => (hosting.localKeyspaces.size === 0 ? [] : hosting.repairs?.keyspaces),
     });
     if (repairs !== undefined) {

@@ -104,7 +104,10 @@ async function openCassandra(address: string): Promise<Bare> {
 }
 
 const OPEN: Readonly<Record<string, (address: string, clients: number) => Promise<Bare>>> = {
-  ...{ redis: openRedis, etcd: openEtcd, postgres: openPostgres, cassandra: openCassandra },
+  redis: openRedis,
+  etcd: openEtcd,
+  postgres: openPostgres,
+  cassandra: openCassandra,
 };
 
 async function main(address: string, operations: number, clients: number): Promise<void> {
@@ -115,8 +118,12 @@ async function main(address: string, operations: number, clients: number): Promi
   const options = { records: 20_000, operations, valueBytes: 100, seed: 1, clients, properties };
   const workload = workloadNamed("workloadb", options);
   const operation = {
-    ...{ kind: OperationKind.read as OperationKind, keyNumber: 0, key: new Uint8Array() },
-    ...{ value: new Uint8Array(), field: 0, scanLength: 0 },
+    kind: OperationKind.read as OperationKind,
+    keyNumber: 0,
+    key: new Uint8Array(),
+    value: new Uint8Array(),
+    field: 0,
+    scanLength: 0,
   };
   const plans = Array.from({ length: clients }, (_, client) => {
     const source = workload.runClient(client, clients);

@@ -53,7 +53,9 @@ async function verdictOn(slowdown: string): Promise<GateVerdict> {
   const measure = together({ base: runOf("0"), head: runOf(slowdown) }, core);
   const judgement = await runTrial({
     rules: { ...DEFAULT_RULES, isPaired: true },
-    ...{ wanted: [parseWanted("opsPerSec")!], allowDifferent: false, maxRuns },
+    wanted: [parseWanted("opsPerSec")!],
+    allowDifferent: false,
+    maxRuns,
     measure: (sides, round) => {
       runs++;
       return measure(sides, round);

@@ -37,15 +37,23 @@ async function startNode(dir: string): Promise<NodeProcess> {
   const address = `${HOST}:${port}`;
   const config = parseNodeConfig(
     JSON.stringify({
-      ...{ id: "n1", listen: address, dir, engine: "lsm" },
+      id: "n1",
+      listen: address,
+      dir,
+      engine: "lsm",
       nodes: [{ id: "n1", address }],
       keyspaces: [{ name: "data", replicas: { dc1: 1 } }],
     }),
   );
   return NodeProcess.start({
-    ...{ config, engine: await loadEngine("lsm"), turns: systemTimer, ringRandom: new Random(1) },
+    config,
+    engine: await loadEngine("lsm"),
+    turns: systemTimer,
+    ringRandom: new Random(1),
     runtime: realWorld("n1", { clock: systemClock, timer: systemTimer }),
-    ...{ onEvent: () => {}, warn: () => {}, onDrain: () => {} },
+    onEvent: () => {},
+    warn: () => {},
+    onDrain: () => {},
     onFailure: (error) => {
       throw error;
     },

@@ -141,7 +141,10 @@ function printGrowth(): void {
     const strategy = randomTokens(tokens);
     const nodesOf = (count: number) =>
       Array.from({ length: count }, (_, i) => ({
-        ...{ id: `n${i}`, capacity: 1, rack: `r${i}`, dc: "a" },
+        id: `n${i}`,
+        capacity: 1,
+        rack: `r${i}`,
+        dc: "a",
       }));
     const first = plan(undefined, nodesOf(40), RULES, strategy, new Random(1));
     const loss = plan(first.ring, nodesOf(36), RULES, strategy, new Random(2));

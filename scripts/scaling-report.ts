@@ -55,8 +55,12 @@ async function printMembership(): Promise<void> {
   for (const members of SIZES) {
     const deaths = Math.max(1, Math.floor(members / 50));
     const measured = await measureCrowd({
-      ...{ random: new Random(1).split(members), members, deaths, afterMs: 30_000 },
-      ...{ detector: "swim", planted: undefined },
+      random: new Random(1).split(members),
+      members,
+      deaths,
+      afterMs: 30_000,
+      detector: "swim",
+      planted: undefined,
     });
     const { idleMessages, idleBytes, joinMs, allDeadMs } = measured;
     const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
@@ -90,10 +94,15 @@ async function datagramsOf(
     durability: STORE_DURABILITY,
     isCalm: true,
     shape: {
-      ...{ ringNodes, partitions: 16, ask: { read: { level }, write: { level }, mode } },
+      ringNodes,
+      partitions: 16,
+      ask: { read: { level }, write: { level }, mode },
       // Writes without a context would leave siblings, and the store would refuse them in the end.
       keyspace: createKeyspace({ name: "data", replicas, conflicts: "lww" }),
-      ...{ timeoutMs: 2000, attemptTimeoutMs: 2000, valueBytes: 100, requestsMax: 1000 },
+      timeoutMs: 2000,
+      attemptTimeoutMs: 2000,
+      valueBytes: 100,
+      requestsMax: 1000,
     },
   };
   const { world } = await runCluster(made, new Random(1), undefined);

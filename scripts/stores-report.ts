@@ -20,7 +20,10 @@ const IN_FLIGHT = 50;
 const RECORDS = 20_000;
 /** A run takes some seconds. */
 const OPERATIONS: Readonly<Record<string, number>> = {
-  ...{ redis: 500_000, etcd: 60_000, postgres: 60_000, cassandra: 10_000 },
+  redis: 500_000,
+  etcd: 60_000,
+  postgres: 60_000,
+  cassandra: 10_000,
 };
 
 function start(program: string, ...words: string[]): ChildProcess {

@@ -27,7 +27,8 @@ function environment(): NodeJS.ProcessEnv {
   return {
     ...Object.fromEntries(inherited),
     PATH: folders.filter((folder) => !/node_modules|node-gyp-bin/.test(folder)).join(":"),
-    ...{ npm_config_prefer_offline: "true", npm_config_audit: "false" },
+    npm_config_prefer_offline: "true",
+    npm_config_audit: "false",
   };
 }
 

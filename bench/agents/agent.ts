@@ -222,7 +222,8 @@ class Service {
       systemTimer.after(Math.max(0, atMs - nowMs()) * 1e6, resolve);
     });
     const part = await this.#runner.run(load.part, {
-      ...{ engine: store, signal: this.#run.signal },
+      engine: store,
+      signal: this.#run.signal,
       warmedUp: () => {
         this.#answer({ kind: "warm" });
         return this.#allAreWarm.promise;

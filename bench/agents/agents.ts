@@ -166,7 +166,9 @@ class LiveFigures {
     const lost = this.#lost.length === 0 ? "" : `, lost ${this.#lost.join(", ")}`;
     const slow = `slowest ${this.#addresses[place]} with ${formatRate(opsPerSec)} ops/s`;
     return {
-      ...{ finished: sumOf("finished"), total: sumOf("total"), opsPerSec: sumOf("opsPerSec") },
+      finished: sumOf("finished"),
+      total: sumOf("total"),
+      opsPerSec: sumOf("opsPerSec"),
       succeeded: all.reduce((sum, [, each]) => sum + (each.succeeded ?? each.finished), 0),
       elapsedNs: progress.elapsedNs,
       more: `p99 ${p99}, ${slow}${lost}`,

@@ -44,7 +44,10 @@ port.on("message", async (task: GeneratorTask | "release" | "end") => {
     const { signal } = interrupt;
     const warmedUp = () => untilAllAreWarm(control);
     const result = await runner.run(part, {
-      ...{ engine, signal, onProgress, warmedUp },
+      engine,
+      signal,
+      onProgress,
+      warmedUp,
       ...takerOf(control),
     });
     answer({ kind: "done", result });

@@ -173,7 +173,11 @@ export class Generators {
       await Promise.race([Promise.all(threads.map(({ ready }) => ready)), results]);
       open(control.words, Place.gate);
       const first = await this.#runner.run(own!, {
-        ...{ engine, clock, timer, signal, ...(watch && { watch }) },
+        engine,
+        clock,
+        timer,
+        signal,
+        ...(watch && { watch }),
         ...takerOf(control),
         warmedUp: () => untilAllAreWarm(control),
         onProgress: (progress) => {
@@ -238,7 +242,9 @@ function wholeOf(own: Progress, finished: Float64Array): Progress {
   const all = finished.reduce((sum, each) => sum + each, 0);
   const share = own.finished === 0 ? 1 : all / own.finished;
   return {
-    ...{ finished: all, elapsedNs: own.elapsedNs, opsPerSec: own.opsPerSec * share },
+    finished: all,
+    elapsedNs: own.elapsedNs,
+    opsPerSec: own.opsPerSec * share,
     succeeded: (own.succeeded ?? own.finished) * share,
     total: Math.max(own.total === 0 ? 0 : all, own.total * finished.length),
   };

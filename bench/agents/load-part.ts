@@ -40,9 +40,13 @@ export function partsOf(
       return shares.reduce((sum, each) => sum + each, 0);
     };
     return {
-      ...{ workload, lane: { index, count }, clients: { first, count: clients, all } },
+      workload,
+      lane: { index, count },
+      clients: { first, count: clients, all },
       phase: {
-        ...{ latency, notFoundFails, operations: shareOf(operations) },
+        latency,
+        notFoundFails,
+        operations: shareOf(operations),
         warmupOperations: shareOf(warmupOperations),
         ...(maxSeconds === undefined ? {} : { maxSeconds }),
         ...(spin === true ? { spin } : {}),
@@ -88,9 +92,15 @@ export class PartRunner {
   async run(part: LoadPart, surroundings: Surroundings): Promise<GeneratorPart> {
     const before = performance.eventLoopUtilization();
     const { latencies, ...outcome } = await runPhase({
-      ...{ clock: systemClock, timer: systemTimer, signal: new AbortController().signal },
-      ...{ phase: "run", clients: part.clients.count, lane: part.lane, ...part.phase },
-      ...{ ...surroundings, ...this.prepare(part) },
+      clock: systemClock,
+      timer: systemTimer,
+      signal: new AbortController().signal,
+      phase: "run",
+      clients: part.clients.count,
+      lane: part.lane,
+      ...part.phase,
+      ...surroundings,
+      ...this.prepare(part),
     });
     const busy = performance.eventLoopUtilization(before).utilization;
     const isElsewhere = "isElsewhere" in surroundings.engine;

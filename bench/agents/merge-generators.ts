@@ -85,7 +85,9 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
       Number(b.invalid) - Number(a.invalid) || (b.latenessNs?.p99 ?? 0) - (a.latenessNs?.p99 ?? 0),
   );
   return {
-    ...{ ...worst!, clients, ratePerSec: sum(open.map(({ ratePerSec }) => ratePerSec)) },
+    ...worst!,
+    clients,
+    ratePerSec: sum(open.map(({ ratePerSec }) => ratePerSec)),
     ...(first.change && { change: { ...first.change, toPerSec } }),
   };
 }

@@ -59,9 +59,12 @@ const fromBytes = (bytes: Buffer) => JSON.parse(bytes.toString());
 export const AGENT_SERVICE = {
   Run: {
     path: "/ringbench.v1.Agent/Run",
-    ...{ requestStream: true, responseStream: true },
-    ...{ requestSerialize: asBytes, requestDeserialize: fromBytes },
-    ...{ responseSerialize: asBytes, responseDeserialize: fromBytes },
+    requestStream: true,
+    responseStream: true,
+    requestSerialize: asBytes,
+    requestDeserialize: fromBytes,
+    responseSerialize: asBytes,
+    responseDeserialize: fromBytes,
   },
 } as const;
 
@@ -81,7 +84,11 @@ const partSchema = z.strictObject({
   workload: z.strictObject({
     name: z.string().refine((name) => name !== "trace", "a trace is a file of the runner"),
     options: z.strictObject({
-      ...{ records: count, operations: count, valueBytes: count, seed: count, clients: count },
+      records: count,
+      operations: count,
+      valueBytes: count,
+      seed: count,
+      clients: count,
       centres: count.optional(),
       compressionRatio: z.number().min(0).max(1).optional(),
       properties: z
@@ -93,8 +100,10 @@ const partSchema = z.strictObject({
   lane: z.strictObject({ index: count, count }),
   clients: z.strictObject({ first: count, count, all: count }),
   phase: z.strictObject({
-    ...{ operations: count, warmupOperations: count },
-    ...{ latency: z.boolean(), notFoundFails: z.boolean() },
+    operations: count,
+    warmupOperations: count,
+    latency: z.boolean(),
+    notFoundFails: z.boolean(),
     maxSeconds: z.number().optional(),
     spin: z.boolean().optional(),
     offer: z.looseObject({ kind: z.enum(["closed", "open"]) }),
@@ -105,8 +114,14 @@ const clusterLoad = z.strictObject({
   part: partSchema,
   addresses: z.array(z.string().regex(/^([\w.-]+@)?[^\s/@]+:\d+$/)).min(1),
   cluster: z.strictObject({
-    ...{ nodes: names, replicas: names, conflicts: z.string(), sloppy: z.boolean() },
-    ...{ read: consistency, write: consistency, fanOut: z.string(), repair: z.string() },
+    nodes: names,
+    replicas: names,
+    conflicts: z.string(),
+    sloppy: z.boolean(),
+    read: consistency,
+    write: consistency,
+    fanOut: z.string(),
+    repair: z.string(),
     wanMs: z.number(),
     latency: z.string().optional(),
   }),
@@ -115,7 +130,10 @@ const clusterLoad = z.strictObject({
 const storeLoad = z.strictObject({
   part: partSchema,
   store: z.strictObject({
-    ...{ space: z.string(), read: z.string(), write: z.string(), scans: z.boolean() },
+    space: z.string(),
+    read: z.string(),
+    write: z.string(),
+    scans: z.boolean(),
     // Without a module of the user's own.
     address: z.string().regex(/^[a-z][a-z\d+-]*:\/\/[^\s#]+$/),
     isLoaded: z.boolean().optional(),

@@ -47,7 +47,9 @@ export function findRival(command: string): Program | string {
   // With exec, a signal reaches the program and not a shell around it.
   const words = ["/bin/sh", "-c", `exec ${command} "$@"`, "sh"];
   const { status, stdout, stderr } = spawnSync(words[0]!, [...words.slice(1), "--version"], {
-    ...{ encoding: "utf8", stdio: ["ignore", "pipe", "pipe"], timeout: VERSION_MS_MAX },
+    encoding: "utf8",
+    stdio: ["ignore", "pipe", "pipe"],
+    timeout: VERSION_MS_MAX,
   });
   const said = `${stderr}\n${stdout}`.trim().split("\n")[0]!.trim();
   // The shell has these codes for a program that is not there, and for one that is none.

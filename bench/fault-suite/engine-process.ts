@@ -109,8 +109,11 @@ async function load({ specifier, ...task }: EngineTask): Promise<StageOptions> {
 }
 
 const TASKS = {
-  ...{ try: tryCases, write: writeOn, live: liveOnce },
-  ...{ recover, "write in need": writeOnce },
+  try: tryCases,
+  write: writeOn,
+  live: liveOnce,
+  recover,
+  "write in need": writeOnce,
 } as const satisfies Readonly<Record<EngineTask["task"], unknown>>;
 
 answerToOwnName();

@@ -21,7 +21,10 @@ const SMALL_FILES: Readonly<Record<string, EngineOptions["settings"]>> = {
   hashlog: { segmentSizeBytes: 64 * 1024 },
   memory: { snapshotLogBytes: 64 * 1024 },
   lsm: {
-    ...{ memtableBytes: 64 * 1024, blockBytes: 256, tableBytes: 16 * 1024, level0Trigger: 2 },
+    memtableBytes: 64 * 1024,
+    blockBytes: 256,
+    tableBytes: 16 * 1024,
+    level0Trigger: 2,
     largeValueBytes: 150,
   },
 };

@@ -91,8 +91,15 @@ export async function hurtEngine(
 /** Counts the outcomes of the cases of one fault. */
 class Tally {
   readonly counts: Counts = {
-    ...{ cases: 0, detected: 0, recovered: 0, prefix: 0 },
-    ...{ wrongValue: 0, missingKey: 0, resurrected: 0, crash: 0, hang: 0 },
+    cases: 0,
+    detected: 0,
+    recovered: 0,
+    prefix: 0,
+    wrongValue: 0,
+    missingKey: 0,
+    resurrected: 0,
+    crash: 0,
+    hang: 0,
   };
   /** Cases that would change nothing, or that nobody could tell from a sound store. */
   idle = 0;
@@ -143,8 +150,11 @@ class Patient {
     const idle = only === undefined ? tally.idle : 0;
     const note = this.#noteOf(fault, tally, end);
     return {
-      ...{ engine: this.#engine.name, engineVersion: this.#engine.module.version() },
-      ...{ durability, fault, ...tally.counts },
+      engine: this.#engine.name,
+      engineVersion: this.#engine.module.version(),
+      durability,
+      fault,
+      ...tally.counts,
       ...(possible === Number.MAX_SAFE_INTEGER ? {} : { possible: possible - idle }),
       ...(note === "" ? {} : { note }),
       ...(tally.example === undefined ? {} : { example: tally.example }),

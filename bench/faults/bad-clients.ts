@@ -41,7 +41,9 @@ let current = session();
 function ask(body: Buffer): void {
   if (current.closed || current.destroyed) current = session();
   const stream = current.request({
-    ...{ ":method": "POST", ":path": METHOD, te: "trailers" },
+    ":method": "POST",
+    ":path": METHOD,
+    te: "trailers",
     "content-type": "application/grpc",
   });
   stream.on("error", () => {});

@@ -7,6 +7,9 @@ import net from "node:net";
 import type { Duplex } from "node:stream";
 import { HOST } from "./free-ports.ts";
 
+/** Each request gets its own connection, because some responses never end. */
+const CONNECTION_OPTIONS = { agent: false, noDelay: true };
+
 /** The port of the link to the peer that listens there; undefined if there is none. */
 type LinkTo = (peerPort: number) => Promise<number> | undefined;
 
@@ -25,9 +28,12 @@ export class PeerProxy {
         return;
       }
       const onward = http.request({
-        ...{ host: HOST, port, path: to!.pathname + to!.search },
-        // A connection of its own for each, since some answers never end.
-        ...{ method, headers, agent: false, noDelay: true },
+        host: HOST,
+        port,
+        path: to!.pathname + to!.search,
+        method,
+        headers,
+        ...CONNECTION_OPTIONS,
       });
       onward.on("error", () => response.destroy());
       response.on("close", () => onward.destroy());

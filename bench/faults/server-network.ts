@@ -50,7 +50,8 @@ export class ServerNetwork extends Cuts {
     if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
     const holders = [undefined, ...names].map(() => {
       return spawn("unshare", ["--net", "sh", "-c", HOLD], {
-        ...{ stdio: ["pipe", "pipe", "ignore"], detached: true },
+        stdio: ["pipe", "pipe", "ignore"],
+        detached: true,
       });
     });
     try {

@@ -79,7 +79,11 @@ export class LiveExperiment {
   watching(execute: ExecuteRun): ExecuteRun {
     return async (run, options) => {
       const current: Current = {
-        ...{ label: run.workload.name, finished: 0, total: 0, opsPerSec: 0, rates: [] },
+        label: run.workload.name,
+        finished: 0,
+        total: 0,
+        opsPerSec: 0,
+        rates: [],
         ...(run.cluster === undefined ? {} : { ring: partsOf(run.cluster) }),
       };
       this.#current.add(current);
@@ -131,7 +135,12 @@ function partsOf(cluster: NonNullable<PlannedRun["cluster"]>): NonNullable<Curre
 function figuresOf(row: Row): object {
   const { engine, benchmark, run, opsPerSec, errors, latencyNs, staleness, failure } = row;
   return {
-    ...{ engine, benchmark, run, opsPerSec, errors, failure },
+    engine,
+    benchmark,
+    run,
+    opsPerSec,
+    errors,
+    failure,
     ...(latencyNs === undefined ? {} : { p99Ms: latencyNs.p99 / 1e6 }),
     ...(staleness === undefined || staleness.reads === 0
       ? {}

@@ -27,7 +27,10 @@ export interface ChangePointSettings {
 }
 
 export const CHANGE_POINT_DEFAULTS: ChangePointSettings = {
-  ...{ windowLength: 50, maxP: 0.0001, minMagnitude: 0.05, minSegment: 3 },
+  windowLength: 50,
+  maxP: 0.0001,
+  minMagnitude: 0.05,
+  minSegment: 3,
   likeOtava: false,
 };
 

@@ -7,7 +7,10 @@ import { findChangePoints } from "./change-points.ts";
 /** A level needs this many values, so that one odd value is no change. */
 const SEGMENT_MIN = 3;
 const SETTINGS = {
-  ...{ windowLength: 50, maxP: 0.001, minSegment: SEGMENT_MIN, likeOtava: false },
+  windowLength: 50,
+  maxP: 0.001,
+  minSegment: SEGMENT_MIN,
+  likeOtava: false,
   // Stalls within a run are the behaviour of the store, not errors of measurement.
   keepsOutliers: true,
 };

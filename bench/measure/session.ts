@@ -66,9 +66,14 @@ export class StoreSession<S extends MeasuredStore> {
     const { mustExist = false, isKept = false } = this.#options;
     return module.open(
       completeOptions({
-        ...{ dir, durability, cacheBytes, writeGrouping, settings },
+        dir,
+        durability,
+        cacheBytes,
+        writeGrouping,
+        settings,
         errorIfMissing: mustExist && module.supports.persistent,
-        ...{ onEvent: watch.opened(), scratch: !isKept },
+        onEvent: watch.opened(),
+        scratch: !isKept,
       }),
     );
   }

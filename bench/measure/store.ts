@@ -79,7 +79,10 @@ export async function openOnce(
 
 /** The step that a client waits for. Only clusters read just for the context. */
 export const Phase = {
-  ...{ single: 0, readToMerge: 1, writeMerged: 2, readToWrite: 3 },
+  single: 0,
+  readToMerge: 1,
+  writeMerged: 2,
+  readToWrite: 3,
   /** A write that may find another value than the read before it. */
   compareAndSet: 4,
 } as const;

@@ -62,8 +62,14 @@ async function openEngine(name: string, dir: string): Promise<Subject> {
     run: (threads) =>
       generators[threads - 1]!.run(
         {
-          ...{ ...parts, phase: "run", offer: { kind: "closed" }, clients: CLIENTS },
-          ...{ operations: OPERATIONS, warmupOperations: 0, latency: true, notFoundFails: false },
+          ...parts,
+          phase: "run",
+          offer: { kind: "closed" },
+          clients: CLIENTS,
+          operations: OPERATIONS,
+          warmupOperations: 0,
+          latency: true,
+          notFoundFails: false,
         },
         shared,
       ),

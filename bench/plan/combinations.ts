@@ -236,15 +236,16 @@ export function makeRun(combination: Combination, addresses: readonly string[] |
 function computedRun(computed: Computation): RunSettings {
   const none = { records: 0, operations: 0, warmupOperations: 0, valueBytes: 0, properties: {} };
   return {
-    ...{
-      target: "computed",
-      computed,
-      engine: COMPUTATIONS[computed.kind].how,
-      engineSettings: {},
-      cacheBytes: 0,
-    },
-    ...{ durability: "memory", workload: { name: computed.kind, ...none }, faults: [] },
-    ...{ clients: 1, offer: closedOffer() },
+    target: "computed",
+    computed,
+    engine: COMPUTATIONS[computed.kind].how,
+    engineSettings: {},
+    cacheBytes: 0,
+    durability: "memory",
+    workload: { name: computed.kind, ...none },
+    faults: [],
+    clients: 1,
+    offer: closedOffer(),
   };
 }
 
@@ -255,7 +256,9 @@ function isCold({ target, workload }: Combination): boolean {
 
 /** Other beginnings of addresses, of the same stores. */
 const SAME_STORES: Readonly<Record<string, string>> = {
-  ...{ rediss: "redis", etcds: "etcd", postgresql: "postgres" },
+  rediss: "redis",
+  etcds: "etcd",
+  postgresql: "postgres",
 };
 
 /** Reports name a store by its kind, with TLS or without. */
@@ -289,7 +292,11 @@ function clusterOf({
   const { level, r, w, pr, pw, fanOut, repair } =
     conflicts === "linearizable"
       ? {
-          ...{ level: undefined, r: undefined, w: undefined, pr: 0, pw: 0 },
+          level: undefined,
+          r: undefined,
+          w: undefined,
+          pr: 0,
+          pw: 0,
           ...({ fanOut: "all", repair: "background" } as const),
         }
       : consistency;

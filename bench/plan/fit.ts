@@ -421,8 +421,14 @@ function tryWorkload(
   const { name, records, operations, warmupOperations, valueBytes, properties } = workload;
   try {
     return workloadNamed(name, {
-      ...{ records: Math.min(records, RECORDS_TRIED), operations: operations + warmupOperations },
-      ...{ valueBytes, properties, clients, seed: 1, lane: { index: 0, count: cores }, trace },
+      records: Math.min(records, RECORDS_TRIED),
+      operations: operations + warmupOperations,
+      valueBytes,
+      properties,
+      clients,
+      seed: 1,
+      lane: { index: 0, count: cores },
+      trace,
       compressionRatio: workload.compressionRatio,
     });
   } catch (error) {

@@ -83,7 +83,11 @@ export async function planRuns(
       const index = firstIndex[place]! + number - 1;
       const seed = random.split("run").split(index).nextBelow(SEED_MAX);
       runs.push({
-        ...{ index, repeat: number, seed, ...run, factors },
+        index,
+        repeat: number,
+        seed,
+        ...run,
+        factors,
         ...(search === undefined ? {} : { search }),
       });
     }

@@ -61,8 +61,11 @@ export function check(file: string, site: Site | undefined): Checked {
     const isSound = problems.length === 0;
     const why = whyNotRepeated(result);
     return {
-      ...{ file, isSound, problems, missing: isSound ? gapsOf(result, publisher) : [] },
-      ...{ isRepeatable: isSound && why === undefined },
+      file,
+      isSound,
+      problems,
+      missing: isSound ? gapsOf(result, publisher) : [],
+      isRepeatable: isSound && why === undefined,
       ...(why !== undefined && { whyNotRepeatable: why }),
     };
   } catch (error) {

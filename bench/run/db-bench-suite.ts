@@ -34,11 +34,14 @@ export const dbBenchSuite: Suite = {
       ...(opsPerSec === undefined ? {} : { opsPerSec }),
     };
     return {
-      ...{ seed, durability: benchmark.synced ? "sync" : durability },
+      seed,
+      durability: benchmark.synced ? "sync" : durability,
       finds: benchmark.store === "empty" ? "empty" : "as-left",
       isUnsettled: benchmark.unsettled,
       workload: {
-        ...{ ...workload, ...sizes, name },
+        ...workload,
+        ...sizes,
+        name,
         warmupOperations: isWarmedUp(benchmark) ? workload.warmupOperations : 0,
         dbBench: benchmark.writerBeside ? { writer } : {},
       },

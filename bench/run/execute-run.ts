@@ -184,7 +184,11 @@ async function* executeRuns(
         ...from,
       };
       const target = withCommands(await TARGETS[kind](parts), run.faults, {
-        ...{ timer, signal, dir: dataDir.path, mayRun: allowsCommands, warn },
+        timer,
+        signal,
+        dir: dataDir.path,
+        mayRun: allowsCommands,
+        warn,
       });
       const how = { kept: folder, isSample };
       const ended = yield* executeOnOneFilling(target, left, { ...observer, watch }, how);
@@ -423,8 +427,13 @@ class Execution {
       return;
     }
     await runPhase({
-      ...{ ...phase, phase: "load", operations: 0, warmupOperations: 0, latency: false },
-      ...{ clients, offer: { kind: "closed" } },
+      ...phase,
+      phase: "load",
+      operations: 0,
+      warmupOperations: 0,
+      latency: false,
+      clients,
+      offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
       // An earlier run may have left its records, with the stamps of its stale reads.
       replaces: target === "remote",
@@ -447,7 +456,11 @@ class Execution {
     const isWaiting = this.#run.waitForCompactions === true;
     const engine = isWaiting ? withoutDebt(store as Engine, timer, clock) : store;
     const run: RunOptions<MeasuredStore> = {
-      ...{ ...this.#phase(engine), phase: isLoad ? "load" : "run", clients, offer, latency },
+      ...this.#phase(engine),
+      phase: isLoad ? "load" : "run",
+      clients,
+      offer,
+      latency,
       ...sharesOf(workload, this.#workload),
       onBegin: () => this.#target.injectFaults(this.#run.faults),
       ...(this.#clients && { runClients: this.#clients }),
@@ -475,7 +488,11 @@ class Execution {
     const { clock, timer } = this.#target;
     const { kinds } = this.#workload;
     return {
-      ...{ engine: store, workload: this.#workload, clock, timer, signal },
+      engine: store,
+      workload: this.#workload,
+      clock,
+      timer,
+      signal,
       // db_bench asks for keys that were never written, and others for those that were deleted.
       notFoundFails:
         this.#run.workload.dbBench === undefined &&
@@ -515,17 +532,26 @@ class Execution {
     }
     const row = makeRow(
       {
-        ...{ module, engine: store, ...around, benchmark: this.#benchmark },
-        ...{ run: repeat, durability, records: workload.records },
+        module,
+        engine: store,
+        ...around,
+        benchmark: this.#benchmark,
+        run: repeat,
+        durability,
+        records: workload.records,
         concurrency: hasOneClient(this.#workload) ? 1 : clients,
-        ...{ valueBytes, cacheBytes, notes, isDisturbed: faults.length > 0 },
+        valueBytes,
+        cacheBytes,
+        notes,
+        isDisturbed: faults.length > 0,
         isKept: this.#on.isSample,
       },
       outcome,
     );
     const full = {
       ...row,
-      ...{ target, engineSettings },
+      target,
+      engineSettings,
       ...(!isVirtual(this.#run) && measuredNow()),
       ...(isExternal(this.#run) && { external: true }),
       ...(this.#isCold && { cold: true }),

@@ -109,10 +109,13 @@ export class KeptStores {
     const code = hashCode([run]);
     const asked = {
       contents: {
-        ...{ engine: run.engine, version: engine.version() },
-        ...{ settings: withSettings("", run.engineSettings).trim() || "none" },
-        ...{ durability: run.durability, records: workload.recordCount },
-        ...{ "bytes of a value": workload.recordBytesMax, seed },
+        engine: run.engine,
+        version: engine.version(),
+        settings: withSettings("", run.engineSettings).trim() || "none",
+        durability: run.durability,
+        records: workload.recordCount,
+        "bytes of a value": workload.recordBytesMax,
+        seed,
         // Absent at the default, as in the stores of earlier releases.
         ...(compressionRatio !== undefined && { "compression ratio": compressionRatio }),
         // An edited engine or policy may write other files.
@@ -213,8 +216,10 @@ const NOT_FRESH = "not fresh: earlier runs have updated its records";
 
 const CUT = "was open when the machine lost power";
 const SPENT: Readonly<Record<State, string>> = {
-  ...{ filled: CUT, updated: CUT },
-  ...{ changed: "has inserts or deletes of a run", loading: "was not loaded to its end" },
+  filled: CUT,
+  updated: CUT,
+  changed: "has inserts or deletes of a run",
+  loading: "was not loaded to its end",
 };
 
 function explainUnusable({ state, openSince }: Description): string {

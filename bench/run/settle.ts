@@ -22,7 +22,9 @@ interface SettleOptions {
 }
 
 const SIGNS: ProcessSigns = {
-  ...{ clock: systemClock, timer: systemTimer, writtenBytes },
+  clock: systemClock,
+  timer: systemTimer,
+  writtenBytes,
   cpuNs() {
     const { user, system } = ownAccounts.cpuUsage();
     return 1000 * (user + system);

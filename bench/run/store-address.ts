@@ -52,7 +52,7 @@ export async function openStore(
   }
   const { kind, url } = await parseStoreAddress(flags.store);
   const scans = kinds.includes(OperationKind.scan);
-  const shared = { ...{ space: YCSB_SPACE, scans }, ...levelsOf(flags, kind) };
+  const shared = { space: YCSB_SPACE, scans, ...levelsOf(flags, kind) };
   const use = { ...shared, clients: Number(properties.threadcount) };
   const store = await kind.connect(url, use);
   const place = withoutPasswords(flags.store);

@@ -67,7 +67,9 @@ export function debtBytesOf(engine: Pick<Engine, "stats" | "supports">): number 
 
 export async function untilIdle(process: ProcessSigns, options: IdleOptions): Promise<Idle> {
   const look = (): Seen => ({
-    ...{ ns: process.clock.now(), cpuNs: process.cpuNs(), written: process.writtenBytes() },
+    ns: process.clock.now(),
+    cpuNs: process.cpuNs(),
+    written: process.writtenBytes(),
     debtBytes: options.debtBytes() ?? 0,
   });
   const start = look();

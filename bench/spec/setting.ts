@@ -37,7 +37,8 @@ export function setting<Schema extends z.ZodType>(schema: Schema, about: About):
   const described = schema.describe(text);
   const { defaultValue: value } = schema instanceof z.ZodPrefault ? schema.def : {};
   ABOUT.add(described, {
-    ...{ ...about, ...(shown && { default: shown }) },
+    ...about,
+    ...(shown && { default: shown }),
     ...(value !== undefined && { value }),
   });
   return described;

@@ -457,8 +457,15 @@ export type PartSettings = z.output<typeof partSchema>;
 export const sharedPart = { ...part, workload: part.workload.exactOptional() };
 
 const GROUPS = {
-  ...{ store, cluster, keyspace, consistency, workload, load },
-  ...{ placement, detection, staleness },
+  store,
+  cluster,
+  keyspace,
+  consistency,
+  workload,
+  load,
+  placement,
+  detection,
+  staleness,
 };
 
 /** The whole table. Groups stand before the settings in them. */

@@ -9,8 +9,13 @@ type Raw = Readonly<Record<string, unknown>>;
 
 /** What a group is that is only a name: `consistency: QUORUM`. */
 const NAMED: Readonly<Record<string, string>> = {
-  ...{ engine: "name", store: "address", consistency: "level", workload: "name" },
-  ...{ placement: "strategy", detection: "protocol", staleness: "latency" },
+  engine: "name",
+  store: "address",
+  consistency: "level",
+  workload: "name",
+  placement: "strategy",
+  detection: "protocol",
+  staleness: "latency",
 };
 
 /** Groups whose settings mean nothing without the group. */

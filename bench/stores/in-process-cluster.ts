@@ -143,7 +143,9 @@ async function openCluster(
     };
     let closing: Promise<void> | undefined;
     return {
-      ...{ client, keyspace, durability },
+      client,
+      keyspace,
+      durability,
       supports: supportsOf(module, cluster),
       newTarget: (parts) => {
         const clients = [new AskingClient(client, keyspace, cluster)];

@@ -101,7 +101,8 @@ export function clusterSettings(cluster: MeasuredCluster, clients?: number): Clu
   };
   const isSpread = clients !== undefined && Object.keys(replicas).length > 1;
   return {
-    ...{ nodes: totalOf(nodes), n: totalOf(replicas) },
+    nodes: totalOf(nodes),
+    n: totalOf(replicas),
     ...(conflicts === "linearizable" ? { conflicts } : { ...asked, conflicts, fanOut, repair }),
     ...(sloppy ? { sloppy } : {}),
     ...(Object.keys(nodes).length > 1 ? { centres: nodes } : {}),

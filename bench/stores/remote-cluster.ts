@@ -70,8 +70,17 @@ function supportsOf({ conflicts, durability, keyBytesMax, valueBytesMax }: Keysp
   return {
     durability: [durability],
     scan: conflicts !== "linearizable",
-    ...{ snapshot: false, scanIsolation: false, atomicBatch: false, synchronous: false },
-    ...{ verify: false, checkpoint: false, compact: false, verifiesReads: true, persistent: true },
-    ...{ minKeyBytes: 0, maxKeyBytes: keyBytesMax, maxValueBytes: valueBytesMax },
+    snapshot: false,
+    scanIsolation: false,
+    atomicBatch: false,
+    synchronous: false,
+    verify: false,
+    checkpoint: false,
+    compact: false,
+    verifiesReads: true,
+    persistent: true,
+    minKeyBytes: 0,
+    maxKeyBytes: keyBytesMax,
+    maxValueBytes: valueBytesMax,
   };
 }

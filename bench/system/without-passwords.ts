@@ -34,8 +34,13 @@ const isSecret = (name: string) => SECRETS.some((each) => each.test(name));
 
 /** Flags whose names do not say it, by the programs that have them. */
 const SHORT_FLAGS: Readonly<Record<string, string>> = {
-  ...{ "redis-cli": "-a", "valkey-cli": "-a", cqlsh: "-p", sshpass: "-p", curl: "-u" },
-  ...{ etcdctl: "--user", nodetool: "-pw" },
+  "redis-cli": "-a",
+  "valkey-cli": "-a",
+  cqlsh: "-p",
+  sshpass: "-p",
+  curl: "-u",
+  etcdctl: "--user",
+  nodetool: "-pw",
 };
 
 /**

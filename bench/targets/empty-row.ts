@@ -14,8 +14,11 @@ export function emptyRow(run: PlannedRun): Row {
     offer.kind === "closed"
       ? { ...offer, clients }
       : {
-          ...{ kind: "open", arrivals: offer.arrivals, ratePerSec: offer.ratePerSec },
-          ...{ clients, invalid: false },
+          kind: "open",
+          arrivals: offer.arrivals,
+          ratePerSec: offer.ratePerSec,
+          clients,
+          invalid: false,
         };
   const names = cluster === undefined ? undefined : rowNames(run, cluster);
   return {

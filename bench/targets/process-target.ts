@@ -50,9 +50,15 @@ export async function processesTarget(parts: RunTargetParts): Promise<RunTarget>
   const { nodes } = run.cluster!;
   const canCut = run.faults.some(({ kind }) => kind === "partition");
   const shape = {
-    ...{ cluster: "experiment", engine: run.engine, engineSettings: run.engineSettings },
-    ...{ nodes, port: PORT, delayMs: 0, scratch: true },
-    ...{ cacheBytes: Math.floor(run.cacheBytes / totalOf(nodes)), replicaCalls: "stream" as const },
+    cluster: "experiment",
+    engine: run.engine,
+    engineSettings: run.engineSettings,
+    nodes,
+    port: PORT,
+    delayMs: 0,
+    scratch: true,
+    cacheBytes: Math.floor(run.cacheBytes / totalOf(nodes)),
+    replicaCalls: "stream" as const,
     keyspaces: [keyspaceOf("data", run.cluster!, run.durability)],
   };
   const dir = dataDir.emptyDir("run");
@@ -103,7 +109,11 @@ export async function remoteTarget(parts: RunTargetParts): Promise<RunTarget> {
   const { conflicts, durability, replicas, quorum } = connected.keyspace;
   const asked = parts.run.cluster!;
   const cluster = {
-    ...{ ...asked, nodes: { [CENTRE]: nodes }, replicas, conflicts, sloppy: quorum === "sloppy" },
+    ...asked,
+    nodes: { [CENTRE]: nodes },
+    replicas,
+    conflicts,
+    sloppy: quorum === "sloppy",
   };
   const run = { ...parts.run, engine: "cluster" };
   const load = await loadFrom(parts, addresses, cluster, connected);
@@ -140,7 +150,8 @@ async function connectedTarget(
   const options = completeOptions({ dir: dataDir.path, onEvent: watch.opened() });
   const store = await module.open(options);
   return {
-    ...{ clock, timer },
+    clock,
+    timer,
     judged: oracle && judgedCluster(() => client, oracle, cluster),
     ...(measure && { measure }),
     module: { ...module, ...rowNames(run, cluster) },

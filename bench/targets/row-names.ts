@@ -7,8 +7,13 @@ import { clusterLabel, clusterSettings, type MeasuredCluster } from "../stores/m
 import { withSettings } from "./run-target.ts";
 
 const PLACES: Readonly<Record<TargetKind, string>> = {
-  ...{ engine: "", process: "" },
-  ...{ sim: "sim", processes: "processes", remote: "remote", store: "", computed: "" },
+  engine: "",
+  process: "",
+  sim: "sim",
+  processes: "processes",
+  remote: "remote",
+  store: "",
+  computed: "",
 };
 
 /** Names for the rows of a cluster; different settings give different names. */

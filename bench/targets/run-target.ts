@@ -195,7 +195,11 @@ export function openedTarget<S extends MeasuredStore>(module: StoreModule<S>, pa
   const how = { durability, cacheBytes, writeGrouping, settings, watch } as const;
   const session = new StoreSession({ module, dir, ...how, mustExist: isLeft, isKept });
   return {
-    ...{ module, clock, timer, judged: undefined, isLeft },
+    module,
+    clock,
+    timer,
+    judged: undefined,
+    isLeft,
     fill: session.fill.bind(session),
     open: session.engine.bind(session),
     shut: async () => {

@@ -72,7 +72,9 @@ export async function storeTarget(parts: RunTargetParts): Promise<RunTarget> {
       await now.follow();
     };
     return {
-      ...{ clock, timer, isLeft },
+      clock,
+      timer,
+      isLeft,
       module: { ...module, notes: [...(module.notes ?? []), ...otherLevel(run, opened)] },
       judged: oracle && { client: now.clients[0]!, oracle, promise, keepsWrites },
       ...(measure && { measure }),

@@ -53,7 +53,11 @@ export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promi
   const isNear = (from: string, to: string) => placeOf.get(from) === placeOf.get(to);
   const random = new Random(run.seed);
   const { world, engines, ready } = worldOf(run, {
-    ...{ engine, keyspace, ring, random, delayOf: legs.delayOf },
+    engine,
+    keyspace,
+    ring,
+    random,
+    delayOf: legs.delayOf,
     distanceOf:
       cluster.wanMs === 0 ? undefined : (from, to) => (isNear(from, to) ? undefined : away),
   });
@@ -73,7 +77,8 @@ export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promi
     newTarget: (parts) => new ClientTarget(parts, { clients, oracle, userBytes }),
     stats: () => ({
       ...sumStats([...engines.values()].map((each) => each.stats())),
-      ...{ userBytesWritten: userBytes.written, userBytesRead: userBytes.read },
+      userBytesWritten: userBytes.written,
+      userBytesRead: userBytes.read,
     }),
     // The loaded records must reach distant replicas before the measurement reads them there.
     flush: () => new Promise((resolve) => void time.timer.after(2e6 * oneWayMs, resolve)),
@@ -83,7 +88,8 @@ export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promi
   return {
     ...time,
     module: {
-      ...{ ...rowNames(run, cluster), version: engine.version.bind(engine) },
+      ...rowNames(run, cluster),
+      version: engine.version.bind(engine),
       notes: ["real nodes in virtual time: latencies are those of the network that was simulated"],
     },
     judged: judgedCluster(() => clients[0]!, oracle, cluster),
@@ -168,18 +174,25 @@ function worldOf(
   // send everything to one node, whose reads are never stale, or to a distant data centre.
   let starting = ring.nodes.length;
   const world: World = new World({
-    ...{ ...parts, faults: [] },
+    ...parts,
+    faults: [],
     // The model for the prediction has no clock skew.
     skewMaxMs: 0,
     nodes: ring.nodes.map(({ id }) => id),
     boot: (runtime, watch) => {
       const node = new ClusterNode(runtime, {
-        ...{ ring, keyspaces: [keyspace], watch, dir: "/node" },
+        ring,
+        keyspaces: [keyspace],
+        watch,
+        dir: "/node",
         liveness: new OracleLiveness(world, runtime),
         openEngine: async (name, durability, dir) => {
           const opened = await engine.open(
             completeOptions({
-              ...{ dir, durability, fileSystem: runtime.files, writeGrouping: "tick" },
+              dir,
+              durability,
+              fileSystem: runtime.files,
+              writeGrouping: "tick",
               cacheBytes: Math.floor(cacheBytes / ring.nodes.length),
               // The node's own stores, such as that of hints, are not measured.
               settings: name === keyspace.name ? engineSettings : {},
@@ -294,8 +307,10 @@ class MessageLegs {
     if (w === undefined || a === undefined || r === undefined || s === undefined) return undefined;
     return {
       description: "one-way latencies of the run itself",
-      ...{ write: { out: w, back: a }, read: { out: r, back: s } },
-      ...{ remoteMs: 0, isCoordinatorReplica: true },
+      write: { out: w, back: a },
+      read: { out: r, back: s },
+      remoteMs: 0,
+      isCoordinatorReplica: true,
     };
   }
 

@@ -239,7 +239,9 @@ export class Registers {
     const { runtime, engine, dir, send, watch, pace = () => undefined } = this.#parts;
     const { nodeId, files, random, clock, probes } = runtime;
     const file = new VoterFile({
-      ...{ files, dir, node: nodeId },
+      files,
+      dir,
+      node: nodeId,
       random: random.split("disk"),
       nowWallMs: clock.wallMs(),
     });

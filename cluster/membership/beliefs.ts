@@ -257,7 +257,9 @@ export class Beliefs {
     const wanted = suspicionMult - 2;
     const needed = list.length - 2 < wanted ? 0 : wanted;
     return new Suspicion({
-      ...{ clock: runtime.clock, timers, by: member.accuser },
+      clock: runtime.clock,
+      timers,
+      by: member.accuser,
       span: { minMs, maxMs: minMs * suspicionMaxMult, needed },
       onTimeout: () => this.#onSuspicionTimeout(member),
     });

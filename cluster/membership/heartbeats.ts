@@ -151,7 +151,9 @@ export class Heartbeats {
       return new ExponentialArrivals({ window, firstMs: longestMs, longestMs });
     }
     return new NormalArrivals({
-      ...{ window, firstMs: probeIntervalMs, threshold: phiThreshold },
+      window,
+      firstMs: probeIntervalMs,
+      threshold: phiThreshold,
       deviationMinMs: NORMAL_DEVIATION_MIN_INTERVALS * probeIntervalMs,
       pauseMs: NORMAL_PAUSE_INTERVALS * probeIntervalMs,
     });

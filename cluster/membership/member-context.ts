@@ -44,7 +44,8 @@ export function createContext(
   const random = runtime.random.split("membership");
   const awareness = new Awareness(settings.awarenessMax);
   const timers = new StallWatch({
-    ...{ clock, timers: runtime.timers },
+    clock,
+    timers: runtime.timers,
     limitMs: probes.isPlanted("stall-uncounted")
       ? Number.POSITIVE_INFINITY
       : settings.stallShare * settings.probeIntervalMs,
@@ -64,7 +65,14 @@ export function createContext(
   const outbox = new Outbox({ ...gossip, settings, timers, list, self, cluster, boot, send });
   let number = random.nextBelow(2 ** 32);
   return {
-    ...{ self, boot, settings, timers, list, awareness, outbox, onEvent },
+    self,
+    boot,
+    settings,
+    timers,
+    list,
+    awareness,
+    outbox,
+    onEvent,
     runtime: { clock, probes, random: random.split("moments") },
     nextNumber: () => ++number,
   };

@@ -266,7 +266,11 @@ export class Membership implements Liveness {
     const context = createContext(this.#parts, this.#settings, this.#cluster);
     const onUp = (node: NodeId, isUp: boolean): void => this.#changed(node, isUp);
     const beliefs: Beliefs = new Beliefs({
-      ...{ context, file, onUp, meta: this.#meta(), onMeta: this.#parts.onMeta },
+      context,
+      file,
+      onUp,
+      meta: this.#meta(),
+      onMeta: this.#parts.onMeta,
       onNews: (member) => heartbeats?.heard(member),
       onReturn: (member) => pushPull.reunite(member),
       onRival: (boot) => joining.takeRival(boot),
@@ -275,8 +279,12 @@ export class Membership implements Liveness {
     const heartbeats = isPhi ? new Heartbeats(context, beliefs.self, onUp) : undefined;
     const pushPull = new PushPull(context, beliefs);
     const joining = new Joining({
-      ...{ context, beliefs, pushPull, detector: this.#detector },
-      ...{ cluster: this.#parts.cluster, seeds: this.#parts.seeds },
+      context,
+      beliefs,
+      pushPull,
+      detector: this.#detector,
+      cluster: this.#parts.cluster,
+      seeds: this.#parts.seeds,
       onBanned: () => {
         this.stop();
         this.#parts.onBanned?.();

@@ -115,10 +115,14 @@ export class Prober {
     if (member === undefined) return;
     const number = nextNumber();
     this.#probe = {
-      ...{ member, incarnation: member.incarnation, number },
+      member,
+      incarnation: member.incarnation,
+      number,
       beganMs: runtime.clock.nowMs(),
       cancelTimeout: timers.after(settings.probeTimeoutMs, () => this.#askOthers()),
-      ...{ isAnswered: false, helpers: 0, nacks: 0 },
+      isAnswered: false,
+      helpers: 0,
+      nacks: 0,
     };
     outbox.tell(member.node, encodePart({ kind: "ping", number }));
   }

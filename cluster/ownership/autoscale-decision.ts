@@ -78,7 +78,11 @@ export function decide(
   const { members, replicas, nowMs } = state;
   const { need, what } = needOf(members, loads, settings);
   const none = (reason: string): Decision => ({
-    ...{ action: "none", count: 0, which: [], reason, need },
+    action: "none",
+    count: 0,
+    which: [],
+    reason,
+    need,
   });
   const silent = members.filter(({ id }) => !loads.has(id)).map(({ id }) => id);
   if (silent.length > 0) return none(`${silent.join(", ")} is silent: no change could end now`);

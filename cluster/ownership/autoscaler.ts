@@ -306,8 +306,14 @@ class Scaler {
     const sumOf = (name: "requestsPerSecond" | "storedBytes"): number =>
       members.reduce((sum, { id }) => sum + (reports.get(id)?.[name] ?? 0), 0);
     onEvent({
-      ...{ kind: "scaling", atMs: nowMs, dc, epoch, nodes: members.length, ...decision },
-      ...{ requestsPerSecond: sumOf("requestsPerSecond"), storedBytes: sumOf("storedBytes") },
+      kind: "scaling",
+      atMs: nowMs,
+      dc,
+      epoch,
+      nodes: members.length,
+      ...decision,
+      requestsPerSecond: sumOf("requestsPerSecond"),
+      storedBytes: sumOf("storedBytes"),
       isDryRun: settings.isDryRun,
     });
     return decision;

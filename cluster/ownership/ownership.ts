@@ -182,8 +182,15 @@ const STEPS: readonly OwnershipStep[] = ["stable", "transfer", "switch"];
 export function encodeOwnership(ownership: Ownership): string {
   const { cluster, epoch, firstEpoch, founding, step, ring, voters, change, since } = ownership;
   return JSON.stringify({
-    ...{ format: FORMAT, cluster, epoch, firstEpoch, founding, step },
-    ...{ ring: encodeRing(ring), voters, since },
+    format: FORMAT,
+    cluster,
+    epoch,
+    firstEpoch,
+    founding,
+    step,
+    ring: encodeRing(ring),
+    voters,
+    since,
     change:
       change === undefined
         ? null

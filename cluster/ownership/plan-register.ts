@@ -43,7 +43,9 @@ export class PlanRegister {
     const { runtime, engine, dir, send, watch, current } = parts;
     // This rule has no effect: the list determines the number of voters.
     const keyspace = createKeyspace({
-      ...{ name: PLAN_KEYSPACE, replicas: { voters: 1 }, conflicts: "linearizable" },
+      name: PLAN_KEYSPACE,
+      replicas: { voters: 1 },
+      conflicts: "linearizable",
     });
     let known = current();
     let lists: readonly [VoterLists] = [votersOf(known)];
@@ -55,7 +57,13 @@ export class PlanRegister {
       return lists;
     };
     this.#registers = new Registers({
-      ...{ runtime, keyspace, engine, dir, send, watch, lists: newest },
+      runtime,
+      keyspace,
+      engine,
+      dir,
+      send,
+      watch,
+      lists: newest,
       votersOf: () => newest()[0],
     });
     this.#client = 1 + runtime.random.split("plan register").nextBelow(CLIENT_BOUND);

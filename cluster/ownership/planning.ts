@@ -78,7 +78,10 @@ export class Planning {
     this.#parts = parts;
     const { runtime, dir, cluster, keyspaces, send, whyBusy } = parts;
     this.#admission = new Admission({
-      ...{ runtime, cluster, keyspaces, seeds: parts.seeds },
+      runtime,
+      cluster,
+      keyspaces,
+      seeds: parts.seeds,
       current: () => this.#follower.current,
       send: (to, payload) => send(to, { kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }),
       take: (from, message) => this.#follower.take(from, message),
@@ -86,8 +89,12 @@ export class Planning {
       onBarred: parts.onBarred,
     });
     this.#follower = new Follower({
-      ...{ runtime, cluster, dir: path.join(dir, "known"), whyBusy },
-      ...{ letGo: parts.letGo, watch: parts.watch },
+      runtime,
+      cluster,
+      dir: path.join(dir, "known"),
+      whyBusy,
+      letGo: parts.letGo,
+      watch: parts.watch,
       introduction: introductionOf(runtime.nodeId, undefined, keyspaces),
       send: (to, body) => this.#admission.send(to, body),
       adopt: (ownership) => {
@@ -101,7 +108,10 @@ export class Planning {
     });
     this.#rollCall = new RollCall(runtime.timers, this.#follower);
     this.changes = new RingChanges({
-      ...{ runtime, keyspaces, rollCall: this.#rollCall, whyBusy },
+      runtime,
+      keyspaces,
+      rollCall: this.#rollCall,
+      whyBusy,
       current: () => this.#follower.current!,
       begin: (make) => this.begin(make),
       goOnWithout: (nodesIn) => this.#steward!.goOnWithout(nodesIn),
@@ -140,7 +150,10 @@ export class Planning {
   async #vote({ engine, dir }: EngineStore): Promise<void> {
     const { runtime, send, watch } = this.#parts;
     this.#register = new PlanRegister({
-      ...{ runtime, engine, dir: path.join(dir, "identity"), watch },
+      runtime,
+      engine,
+      dir: path.join(dir, "identity"),
+      watch,
       current: () => this.#follower.current!,
       send: (to, payload) => send(to, { kind: Kind.consensus, keyspace: PLAN_KEYSPACE, payload }),
     });

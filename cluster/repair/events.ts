@@ -60,8 +60,13 @@ export interface ComparisonReport extends Readonly<ComparisonCounts> {
 
 export function zeroCounts(): ComparisonCounts {
   return {
-    ...{ keysCompared: 0, keysDiffering: 0, keysFetched: 0, keysPushed: 0, keysFailed: 0 },
-    ...{ treeBytes: 0, dataBytes: 0 },
+    keysCompared: 0,
+    keysDiffering: 0,
+    keysFetched: 0,
+    keysPushed: 0,
+    keysFailed: 0,
+    treeBytes: 0,
+    dataBytes: 0,
   };
 }
 

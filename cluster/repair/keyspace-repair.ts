@@ -95,12 +95,23 @@ export class KeyspaceRepair {
     const { index } = this;
     const rule = ruleNumber(keyspace.replicas);
     const witness = new Witness({
-      ...{ runtime, index, replica, graceMs, flush: () => data.flush() },
+      runtime,
+      index,
+      replica,
+      graceMs,
+      flush: () => data.flush(),
       isPrimary: (partition) => this.primariesOf(partition).includes(runtime.nodeId),
     });
     this.#witness = witness;
     this.#antiEntropy = new AntiEntropy({
-      ...{ runtime, keyspace: keyspace.name, store: replica, index, budget, send, watch, witness },
+      runtime,
+      keyspace: keyspace.name,
+      store: replica,
+      index,
+      budget,
+      send,
+      watch,
+      witness,
       plan: () => ({ epoch: epoch(), rule }),
       wholeness: () => completeness.tell(),
       onFounder: (node) => completeness.noteFounder(node),

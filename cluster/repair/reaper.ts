@@ -68,7 +68,9 @@ export class Reaper {
     this.#parts = parts;
     this.#lookMs = Math.min(LOOK_MAX_MS, LOOK_SHARE * graceMs);
     this.#timers = new StallWatch({
-      ...{ clock: runtime.clock, timers: runtime.timers, limitMs: this.#lookMs },
+      clock: runtime.clock,
+      timers: runtime.timers,
+      limitMs: this.#lookMs,
       onStall: () => {
         for (const { witness } of keyspaces()) witness.interrupt();
       },

@@ -257,8 +257,13 @@ export class Rebuild {
     const { runtime, repair, onEvent } = this.#parts;
     const { readsRefused } = repair.completeness;
     onEvent({
-      ...{ kind: "rebuild", atMs: runtime.clock.nowMs(), keyspace: repair.name, phase },
-      ...{ ...this.#copied, readsRefused, isCertain },
+      kind: "rebuild",
+      atMs: runtime.clock.nowMs(),
+      keyspace: repair.name,
+      phase,
+      ...this.#copied,
+      readsRefused,
+      isCertain,
     });
   }
 

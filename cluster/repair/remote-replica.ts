@@ -104,7 +104,10 @@ export class RemoteReplica {
   report(end: EndReason): ComparisonReport {
     const { runtime, keyspace } = this.local;
     return {
-      ...{ keyspace, peer: this.node, partition: this.partition, end },
+      keyspace,
+      peer: this.node,
+      partition: this.partition,
+      end,
       ...this.counts,
       theirs: this.#wholeness,
       durationMs: runtime.clock.nowMs() - this.#startMs,
@@ -194,7 +197,12 @@ export class Questions {
   ): Promise<{ readonly reply: RepairReply | undefined; readonly bytes: number }> {
     return new Promise((resolve) => {
       const open: OpenQuestion = {
-        ...{ to, payload, untilMs, asks: 0, bytes: 0, cancelTimer: () => {} },
+        to,
+        payload,
+        untilMs,
+        asks: 0,
+        bytes: 0,
+        cancelTimer: () => {},
         settle: (reply) => resolve({ reply, bytes: open.bytes }),
       };
       this.#open.set(number, open);

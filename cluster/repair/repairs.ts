@@ -62,7 +62,11 @@ export class Repairs {
     const { confirmMs } = this.#settings;
     const runtime = this.#runtime;
     const repair = await KeyspaceRepair.open({
-      ...{ ...parts, runtime, budget: this.#budget, confirmMs, graceMs: this.graceMs },
+      ...parts,
+      runtime,
+      budget: this.#budget,
+      confirmMs,
+      graceMs: this.graceMs,
     });
     this.#keyspaces.set(parts.keyspace.name, repair);
     return repair;

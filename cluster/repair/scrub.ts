@@ -293,7 +293,10 @@ export class Scrubber {
     const { runtime, data, index, replica, settings } = parts;
     const { bytesPerSecond = BYTES_PER_SECOND } = settings;
     this.#scrub = new Scrub({
-      ...{ runtime, data, index, budget: new ByteBudget(runtime, { bytesPerSecond }) },
+      runtime,
+      data,
+      index,
+      budget: new ByteBudget(runtime, { bytesPerSecond }),
       check: (record) => replica.check(record),
       onFinding: (finding) => this.#repairs.push(this.#repair(finding)),
     });

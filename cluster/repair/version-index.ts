@@ -85,7 +85,10 @@ export class VersionIndex {
     this.#index = index;
     this.#trees = new PartitionTrees({ runtime, index, watch }, parts.partitions);
     this.#doubtful = new DoubtfulKeys({
-      ...{ runtime, data, index, watch },
+      runtime,
+      data,
+      index,
+      watch,
       apply: (position, key, before, after) => this.#apply(position, key, before, after),
     });
     this.#undurable = new UndurableWrites((key) => this.doubt(key));
@@ -297,7 +300,8 @@ export class VersionIndex {
   #beginBuild(): void {
     const { runtime, data } = this.#parts;
     const build = new IndexBuild({
-      ...{ runtime, data },
+      runtime,
+      data,
       put: (position, key, hash) => this.#apply(position, key, NO_HASH, hash),
       doubt: (key) => this.#doubtful.add(key),
       isOver: () => this.#build !== build || this.#state !== "building",

@@ -44,7 +44,13 @@ export interface KeptHint {
 }
 
 export const NO_HINTS: HintAccount = {
-  ...{ stored: 0, delivered: 0, expired: 0, superseded: 0, pending: 0, refused: 0, bytes: 0 },
+  stored: 0,
+  delivered: 0,
+  expired: 0,
+  superseded: 0,
+  pending: 0,
+  refused: 0,
+  bytes: 0,
 };
 
 export class Backlog {

@@ -206,7 +206,16 @@ export class Coordinator implements ReadListener, WriteListener {
     const { contacts, down } = this.#contacts.toWrite(local.topology, vnode, isAny);
     const { id, attempt, wantsValues } = message;
     new WriteRequest(this.#node, local, {
-      ...{ key, value, contextBytes, context, id, contacts, down, from, attempt, wantsValues },
+      key,
+      value,
+      contextBytes,
+      context,
+      id,
+      contacts,
+      down,
+      from,
+      attempt,
+      wantsValues,
       need: this.#need(local, consistency, "write", vnode),
       deadlineMs: this.#deadlineOf(message, LONGEST_WRITE_MS),
       listener: this,

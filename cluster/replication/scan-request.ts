@@ -246,8 +246,14 @@ class PartRequest implements OpenRequest {
     this.#number = self.requests.open(this);
     const { epoch } = self;
     self.send(node, {
-      ...{ kind: Kind.scanPart, number: this.#number, epoch },
-      ...{ keyspace: local.keyspace.name, from, to, limit, vnodes },
+      kind: Kind.scanPart,
+      number: this.#number,
+      epoch,
+      keyspace: local.keyspace.name,
+      from,
+      to,
+      limit,
+      vnodes,
     });
   }
 

@@ -89,7 +89,13 @@ export class PlacementWalk {
       centres.set(name, this.#centres.length);
       const asked = Object.hasOwn(rule, name) ? rule[name]! : 0;
       this.#centres.push({
-        ...{ name, asked, nodes: 0, racks: 0, taken: 0, racksTaken: 0, aside: [] },
+        name,
+        asked,
+        nodes: 0,
+        racks: 0,
+        taken: 0,
+        racksTaken: 0,
+        aside: [],
       });
     }
     ring.nodes.forEach(({ dc, rack }, node) => {

@@ -120,7 +120,9 @@ export function metricsOf(node: ClusterNode, labels: Readonly<Record<string, str
   collectDefaultMetrics({ register: registry });
   for (const [name, help, read] of COUNTERS) {
     new Counter({
-      ...{ name: `ringbench_${name}`, help, registers: [registry] },
+      name: `ringbench_${name}`,
+      help,
+      registers: [registry],
       collect() {
         this.reset();
         this.inc(read(node));
@@ -129,7 +131,9 @@ export function metricsOf(node: ClusterNode, labels: Readonly<Record<string, str
   }
   for (const [name, help, read] of GAUGES) {
     new Gauge({
-      ...{ name: `ringbench_${name}`, help, registers: [registry] },
+      name: `ringbench_${name}`,
+      help,
+      registers: [registry],
       collect() {
         this.set(read(node));
       },

@@ -86,7 +86,10 @@ export class NodeProcess {
     const sinceMs = Math.floor(runtime.clock.wallMs());
     const self = { cluster: config.cluster, node: config.id, address, sinceMs };
     this.#network = new GrpcNetwork({
-      ...{ ...runtime, turns, dial: dialWith(credentials, secrets), self },
+      ...runtime,
+      turns,
+      dial: dialWith(credentials, secrets),
+      self,
       onRefused: (other, why) => warn(`${other}: ${why}`),
       welcome: (isReadOnly) => {
         const { ownership } = this.node;
@@ -109,7 +112,9 @@ export class NodeProcess {
       parts.warn(`${what}: add one that no client gets, or give \`tls\``);
     }
     const server = new GrpcServer({
-      ...{ ...security, timers: runtime.timers, connectionsMax: config.connectionsMax },
+      ...security,
+      timers: runtime.timers,
+      connectionsMax: config.connectionsMax,
       cluster: config.cluster,
       messageBytesMax: config.requestBytesMax,
       onRefused: (peer, why) => parts.warn(`${peer} was sent away: ${why}`),
@@ -154,14 +159,18 @@ export class NodeProcess {
     await node.start();
     service.node = node;
     const admin = {
-      ...{ node, nodeId: id, cluster, addresses: () => this.#network.addresses },
+      node,
+      nodeId: id,
+      cluster,
+      addresses: () => this.#network.addresses,
       reaches: (other: NodeId) => this.#network.reaches(other),
       compactionFailures: () => this.#compactionFailures(),
     };
     this.#server.serve(
       "Admin",
       adminHandlers({
-        ...{ ...admin, drain: this.#parts.onDrain },
+        ...admin,
+        drain: this.#parts.onDrain,
         snapshot: (name) => this.#snapshot(name),
       }),
     );
@@ -236,7 +245,13 @@ function nodeParts(
   const founders = nodes.map(({ id, dc, rack = id, capacity }) => ({ id, dc, rack, capacity }));
   const isFounder = founders.some(({ id }) => id === config.id);
   return {
-    ...{ cluster, dir, keyspaces, seeds, requestsMax, requestBytesMax, upkeepBytesPerSecond },
+    cluster,
+    dir,
+    keyspaces,
+    seeds,
+    requestsMax,
+    requestBytesMax,
+    upkeepBytesPerSecond,
     onEvent,
     ...(isFounder ? { ring: firstRing(founders, keyspaces, ringRandom) } : {}),
     membership: { profile: "lan", detector: failureDetector },

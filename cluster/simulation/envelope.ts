@@ -73,7 +73,10 @@ const DEATH: readonly Durability[] = ["os", ...POWER];
  * destroy nothing, or the whole disk.
  */
 const SAFE_FROM: Partial<Record<SimulatedFault["kind"], readonly Durability[]>> = {
-  ...{ "power-loss": POWER, blackout: POWER, kill: DEATH, "kill-in-write": DEATH },
+  "power-loss": POWER,
+  blackout: POWER,
+  kill: DEATH,
+  "kill-in-write": DEATH,
 };
 
 /** Whether acknowledged writes at this durability survive the fault (I2). */

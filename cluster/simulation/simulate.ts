@@ -208,7 +208,11 @@ async function violationsOf(
     const isWhole = options.kept === undefined && options.shrinkAttemptsMax > 0;
     const shrunk = isWhole ? await shrinkPlan(plan, fails, options.shrinkAttemptsMax) : undefined;
     found.push({
-      ...{ checker, seed, message: first.message, plan, kept: shrunk?.kept },
+      checker,
+      seed,
+      message: first.message,
+      plan,
+      kept: shrunk?.kept,
       isShrinkStopped: shrunk?.isStopped ?? false,
       shown: isWhole || options.kept !== undefined ? shown : undefined,
     });

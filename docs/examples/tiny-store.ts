@@ -58,7 +58,10 @@ async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> 
   const dir = join(fileURLToPath(`file://${address.pathname}`), `ringbench-${space}`);
   return {
     clients: [clientOf(dir)], // logical clients are shared out over these connections
-    ...{ version: "1", copies: 1, durability: "os", notes: [] },
+    version: "1",
+    copies: 1,
+    durability: "os",
+    notes: [],
     promise: "linearizable",
     owner: async () => {
       const names = (await ifThere(readdir(dir))) ?? [];
@@ -76,7 +79,10 @@ async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> 
 }
 
 export const store: ServedKind = {
-  ...{ name: "files", schemes: ["files"], connect },
+  name: "files",
+  schemes: ["files"],
+  connect,
   // By the store's own names; the first is the default.
-  ...{ reads: ["any"], writes: ["any"] },
+  reads: ["any"],
+  writes: ["any"],
 };

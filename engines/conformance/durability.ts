@@ -100,8 +100,11 @@ async function losePowerAfterFlush(context: CaseContext): Promise<void> {
   judgeable(disk, dir);
   await engine.close();
   await expectPrefix(context, {
-    ...{ dir: left, overrides: { durability: "os" }, acknowledged: FLUSHED_WRITES - 1 },
-    ...{ promisesNothing: false, mayHaveHoles: true },
+    dir: left,
+    overrides: { durability: "os" },
+    acknowledged: FLUSHED_WRITES - 1,
+    promisesNothing: false,
+    mayHaveHoles: true,
     at: `power lost after ${FLUSHED_WRITES} writes, a flush, and ${FLUSHED_WRITES} more`,
   });
 }

@@ -211,7 +211,12 @@ function recoverSegment(
   const provenBytes = Math.max(found?.coveredBytes ?? 0, entry.sizeBytes ?? 0);
   const from = hint?.coveredBytes ?? LOG_HEADER_BYTES;
   const scan = {
-    ...{ file, fileId: id, from, durability, isLast, provenBytes },
+    file,
+    fileId: id,
+    from,
+    durability,
+    isLast,
+    provenBytes,
     bootId: bootOf(fileSystem),
   };
   const { end, tornBytes } = scanLog(scan, (buffer, at, offset) => {

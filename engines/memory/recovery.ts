@@ -84,7 +84,13 @@ export function recoverMemory(
   const none = { sequence: 0, keys: 0, liveBytes: 0, liveRecordBytes: 0, records: 0, tornBytes: 0 };
   const files: StoreFile[] = [];
   const recovery: Recovery = {
-    ...{ options, index, hot, table, files, sequences, durability: undefined },
+    options,
+    index,
+    hot,
+    table,
+    files,
+    sequences,
+    durability: undefined,
     ...none,
   };
   try {
@@ -129,7 +135,12 @@ function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): vo
   const durability = readLogHeader(file, id);
   const provenBytes = entry.sizeBytes ?? 0;
   const scan = {
-    ...{ file, fileId: id, from: LOG_HEADER_BYTES, durability, isLast, provenBytes },
+    file,
+    fileId: id,
+    from: LOG_HEADER_BYTES,
+    durability,
+    isLast,
+    provenBytes,
     bootId: bootOf(fileSystem),
   };
   const { end, tornBytes } = scanLog(scan, (buffer, at, offset) =>

@@ -188,7 +188,9 @@ async function openLeveldb(
   const { compression, writeBufferBytes } = readLeveldbSettings(options);
   try {
     const store = new ClassicLevel(folder.dataDir, {
-      ...{ keyEncoding: "view", valueEncoding: "view", compression },
+      keyEncoding: "view",
+      valueEncoding: "view",
+      compression,
       cacheSize: Math.max(0, options.cacheBytes - 2 * writeBufferBytes),
       writeBufferSize: writeBufferBytes,
       // Lets other threads open the same store, which then share it with its caches.

@@ -164,7 +164,10 @@ class TraceReader {
     if (!name.startsWith("p")) descriptor.position += length;
     const { isAppending, isSynced } = descriptor;
     this.events.push({
-      ...{ kind: "write", file, bytes, position: isAppending ? undefined : position },
+      kind: "write",
+      file,
+      bytes,
+      position: isAppending ? undefined : position,
     });
     if (!isSynced) return;
     const sync = ++this.#syncs;

@@ -122,7 +122,9 @@ export class OwnedEngine {
     this.#onHot = parts.onHot;
     this.#writeEach = parts.writeEach ?? ((writes) => writeEach(engine, writes));
     this.handle = {
-      ...{ process: process.pid, thread: threadId, number: ++lastNumber },
+      process: process.pid,
+      thread: threadId,
+      number: ++lastNumber,
       options: { dir, durability, cacheBytes, writeGrouping, settings, scratch: scratch === true },
       control: this.#control,
       ...(native === undefined ? {} : { native }),

@@ -187,7 +187,12 @@ class StoreCheck {
     const hinted = this.#isHashlog && entry.sizeBytes === undefined;
     const provenBytes = entry.sizeBytes ?? (hinted ? (hintedBytes(fileSystem, dir, id) ?? 0) : 0);
     const scan = {
-      ...{ file, fileId: id, from: LOG_HEADER_BYTES, durability, isLast, provenBytes },
+      file,
+      fileId: id,
+      from: LOG_HEADER_BYTES,
+      durability,
+      isLast,
+      provenBytes,
       bootId: bootOf(fileSystem),
     };
     const { records, end } = scanLog(scan, (buffer, at) => this.#note(buffer, at));

@@ -128,8 +128,12 @@ function lostFile(fileSystem: FileSystem, file: StoreFile, message: string): Fou
   const { records, end } = hintedRecords(fileSystem, file, 0, Number.POSITIVE_INFINITY);
   const range = { from: undefined, to: undefined, mayHold: () => true };
   const gap: Gap = {
-    ...{ offset: 0, bytes: file.sizeBytes ?? 0, message, kind: "damage" },
-    ...{ records, isKnown: file.sizeBytes !== undefined && end >= file.sizeBytes },
+    offset: 0,
+    bytes: file.sizeBytes ?? 0,
+    message,
+    kind: "damage",
+    records,
+    isKnown: file.sizeBytes !== undefined && end >= file.sizeBytes,
     ...(file.name.endsWith(".sst") ? { range } : {}),
   };
   return { entries: NO_ENTRIES, gap };
@@ -448,7 +452,13 @@ class TableSearch {
     const bytes = end - offset;
     const message = `${bytes} bytes of records do not verify`;
     const gap: Gap = {
-      ...{ offset, bytes, message, kind: "damage", records: [], isKnown: false, range },
+      offset,
+      bytes,
+      message,
+      kind: "damage",
+      records: [],
+      isKnown: false,
+      range,
       ...(this.#facts === undefined ? {} : { newestSequence: this.#facts.maxSequence }),
     };
     return { entries: NO_ENTRIES, gap };

@@ -227,7 +227,11 @@ class StoreRepair {
     const store = await module.open(
       // What is written is durable once the store is closed.
       completeOptions({
-        ...{ dir: out, fileSystem, settings, durability: "memory", cacheBytes: CACHE_BYTES },
+        dir: out,
+        fileSystem,
+        settings,
+        durability: "memory",
+        cacheBytes: CACHE_BYTES,
       }),
     );
     let saved = 0;

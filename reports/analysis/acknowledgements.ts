@@ -90,8 +90,15 @@ function countOf(level: string, each: readonly number[]): number | undefined {
   const n = sumOf(each);
   const used = each.filter((count) => count > 0).map(majorityOf);
   const counts: Readonly<Record<string, number>> = {
-    ...{ ANY: 1, ONE: 1, LOCAL_ONE: 1, TWO: 2, THREE: 3, ALL: n, QUORUM: majorityOf(n) },
-    ...{ LOCAL_QUORUM: Math.min(...used), EACH_QUORUM: sumOf(used) },
+    ANY: 1,
+    ONE: 1,
+    LOCAL_ONE: 1,
+    TWO: 2,
+    THREE: 3,
+    ALL: n,
+    QUORUM: majorityOf(n),
+    LOCAL_QUORUM: Math.min(...used),
+    EACH_QUORUM: sumOf(used),
   };
   return Object.hasOwn(counts, level) ? counts[level] : undefined;
 }

@@ -14,9 +14,17 @@ function describeEnvironment(environment: Environment): Record<string, string | 
   const changes = Object.entries(gitChanges).filter(([file]) => SOURCES.test(file));
   return {
     // The kernel reserves a varying amount of memory at each boot.
-    ...{ CPU: cpuModel, cores, memory: `${Math.round(memoryBytes / 2 ** 30)} GiB`, platform },
-    ...{ kernel, "file system": fileSystem, "CPU governor": governor, "huge pages": hugePages },
-    ...{ Node: node, ringbench, commit: gitCommit.slice(0, 10) },
+    CPU: cpuModel,
+    cores,
+    memory: `${Math.round(memoryBytes / 2 ** 30)} GiB`,
+    platform,
+    kernel,
+    "file system": fileSystem,
+    "CPU governor": governor,
+    "huge pages": hugePages,
+    Node: node,
+    ringbench,
+    commit: gitCommit.slice(0, 10),
     "uncommitted changes": changes.length === 0 ? "none" : digestOf(changes).slice(0, 10),
   };
 }

@@ -73,7 +73,10 @@ function lineOf(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
   };
   const predicted = spread(judged.map((each) => each.predicted?.staleFraction))?.median;
   return {
-    ...{ subject, set, rows, failed: [] },
+    subject,
+    set,
+    rows,
+    failed: [],
     ...(stale === undefined ? {} : { stale }),
     ...(predicted === undefined ? {} : { predicted: 100 * predicted }),
   };
@@ -110,7 +113,11 @@ export function stalenessChart(lines: readonly QuorumLine[]): BarChart | undefin
   });
   if (bars.length === 0) return undefined;
   return {
-    ...{ kind: "bars", id: "quorum-staleness", title: "Stale reads: predicted and measured" },
-    ...{ y: "percent", axis: "stale reads, % of all that were judged", bars },
+    kind: "bars",
+    id: "quorum-staleness",
+    title: "Stale reads: predicted and measured",
+    y: "percent",
+    axis: "stale reads, % of all that were judged",
+    bars,
   };
 }

@@ -101,7 +101,12 @@ function nameOf(row: Row): string {
 function fieldsOf(row: Row): Settings {
   const { durability, concurrency: clients, cores, records, valueBytes, memoryBytes, loop } = row;
   return {
-    ...{ durability, clients, cores, records, valueBytes, memoryBytes },
+    durability,
+    clients,
+    cores,
+    records,
+    valueBytes,
+    memoryBytes,
     cacheBytes: cacheOf(row),
     ...(loop.kind === "open" && { rate: loop.ratePerSec }),
   };

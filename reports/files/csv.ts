@@ -191,7 +191,13 @@ function computedLines(results: readonly Result[], labels: readonly string[]): L
   return results.flatMap(({ kind, startedAt, seed, rows }, i) => {
     const computed = rows.filter(({ figures }) => figures !== undefined);
     return computed.map(({ engine, benchmark, run, figures, ...row }) => ({
-      ...{ result: labels[i], kind, startedAt, seed, engine, benchmark, run },
+      result: labels[i],
+      kind,
+      startedAt,
+      seed,
+      engine,
+      benchmark,
+      run,
       ...factorCells(row),
       ...figures,
     }));
@@ -478,7 +484,9 @@ function outcomeCells(row: Partial<Row>): Line {
   const byCentre = Object.entries(centres ?? {}).map(([dc, it]) => [dc, it.staleReads] as const);
   const counts = COUNTS.map((name) => [columnName("judged", name), staleness?.[name]]);
   return {
-    ...{ target, faults: faults?.map(faultCell).join("; "), availability },
+    target,
+    faults: faults?.map(faultCell).join("; "),
+    availability,
     ...Object.fromEntries(counts),
     staleFraction: staleness?.reads ? staleness.staleReads / staleness.reads : undefined,
     staleFractionLow: interval?.[0],
@@ -486,8 +494,11 @@ function outcomeCells(row: Partial<Row>): Line {
     staleReadsByCentre: centres && pairs(Object.fromEntries(byCentre)),
     predictedStaleFraction: predicted?.staleFraction,
     predictedFrom: predicted?.from,
-    ...{ behindP50Ms: behindMs?.p50, behindP99Ms: behindMs?.p99, behindMaxMs: behindMs?.max },
-    ...{ promise, linearizable: linearizable && `${linearizable.verdict}` },
+    behindP50Ms: behindMs?.p50,
+    behindP99Ms: behindMs?.p99,
+    behindMaxMs: behindMs?.max,
+    promise,
+    linearizable: linearizable && `${linearizable.verdict}`,
     failure,
   };
 }

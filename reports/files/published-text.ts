@@ -35,7 +35,8 @@ function slimResult(result: Result, hasDetails: boolean): Result {
   const stats = [...STATS, ...(hasDetails ? MORE_STATS : []), ...named.map(([, name]) => name!)];
   const slim = Object.entries(choices ?? {}).map(([name, choice]) => [name, slimChoice(choice)]);
   return {
-    ...{ ...result, environment },
+    ...result,
+    environment,
     rows: rows.map((row) => slimRow(row, stats, hasDetails)),
     ...(choices && { choices: Object.fromEntries(slim) }),
     ...(modules && { modules: modules.map(({ code: _, ...module }) => module) }),

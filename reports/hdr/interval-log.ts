@@ -34,8 +34,14 @@ const UNIT = new RegExp(
   "gi",
 );
 const UNIT_NAMES: Readonly<Record<string, string>> = {
-  ...{ n: "nanoseconds", nano: "nanoseconds", m: "milliseconds", milli: "milliseconds" },
-  ...{ u: "microseconds", µ: "microseconds", μ: "microseconds", micro: "microseconds" },
+  n: "nanoseconds",
+  nano: "nanoseconds",
+  m: "milliseconds",
+  milli: "milliseconds",
+  u: "microseconds",
+  µ: "microseconds",
+  μ: "microseconds",
+  micro: "microseconds",
 };
 
 /** Converts nanoseconds to the milliseconds of the column Interval_Max. */

@@ -348,7 +348,9 @@ function barsOf({ set, places }: Workload, subjects: readonly Subject[]): BarCha
   const isOpen = set?.open === true;
   const rate = isSettled(set) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
   return {
-    ...{ kind: "bars", id: "answer-bars", bars },
+    kind: "bars",
+    id: "answer-bars",
+    bars,
     title: isOpen ? "Response time, p99" : rate.title,
     y: isOpen ? "nanoseconds" : "rate",
     // An image of the chart has no title.

@@ -166,8 +166,13 @@ export function compareChart(
   if (entries.length < 2) return undefined;
   const second = names.findIndex((_, index) => index > 0 && !names[index]!.includes(", run "));
   return {
-    ...{ kind: "compare", id: `${part}-compare`, title: "Latency by percentile of both" },
-    ...{ y: "nanoseconds", yLog: true, series, entries },
+    kind: "compare",
+    id: `${part}-compare`,
+    title: "Latency by percentile of both",
+    y: "nanoseconds",
+    yLog: true,
+    series,
+    entries,
     conditions: sets.map((set) => `${set.benchmark} · ${set.conditions}`),
     unranked: verdicts.map(({ set, places }) => {
       if (isChosen(set)) return "see the answer for this workload";

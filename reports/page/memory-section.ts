@@ -57,7 +57,10 @@ function chartOf(
     return value === undefined ? undefined : { median: value, min: value, max: value, count: 1 };
   };
   return sweepChart({
-    ...{ id, title: `By limit of the memory${title}`, setting: "memoryBytes", initial: 0 },
+    id,
+    title: `By limit of the memory${title}`,
+    setting: "memoryBytes",
+    initial: 0,
     figures: [
       { name: "Operations per second", unit: "rate" },
       { name: "Read from the device per operation", unit: "bytes" },

@@ -21,7 +21,9 @@ export function writtenChart(set: ComparisonSet): LineChart | undefined {
   const purposes = [...new Set(names)].filter((name) => name.startsWith(WRITTEN));
   const dashes = ["dashed", "dotted", "dash-dotted"] as const;
   return intervalChart(set, {
-    ...{ id: "written", title: "Write amplification over time", y: "times" },
+    id: "written",
+    title: "Write amplification over time",
+    y: "times",
     figures: [
       ["bytesWritten", "total", "solid"],
       ...purposes.map((name, i) => {
@@ -45,7 +47,9 @@ export function readChart(set: ComparisonSet): LineChart | undefined {
   };
   const readOf = (row: Row) => growthPoints(row, "bytesRead", "userBytesRead", 1);
   return timeChartOf(set, {
-    ...{ id: "read", title: "Read and space amplification over time", y: "times" },
+    id: "read",
+    title: "Read and space amplification over time",
+    y: "times",
     figures: [
       { name: "read", dash: "solid", points: readOf },
       { name: "space", dash: "dashed", points: spaceOf },
@@ -68,7 +72,9 @@ export function ownChart(set: ComparisonSet): LineChart | undefined {
   const names = rows.flatMap(({ samples = [] }) => Object.keys(samples.at(-1)?.stats ?? {}));
   const own = [...new Set(names)].filter((name) => !SHARED.has(name) && !name.startsWith(WRITTEN));
   return timeChartOf(set, {
-    ...{ id: "own", title: "Figures of single engines over time", y: "count" },
+    id: "own",
+    title: "Figures of single engines over time",
+    y: "count",
     figures: own.map((name) => ({ name, dash: "solid", points: (row) => samplePoints(row, name) })),
   });
 }
@@ -76,14 +82,19 @@ export function ownChart(set: ComparisonSet): LineChart | undefined {
 /** Processors that were busy. */
 export function processorChart(set: ComparisonSet): LineChart | undefined {
   return intervalChart(set, {
-    ...{ id: "processor", title: "Busy processors over time", y: "times" },
-    ...{ figures: [["cpuNs", "busy", "solid"]], size: 1e9 },
+    id: "processor",
+    title: "Busy processors over time",
+    y: "times",
+    figures: [["cpuNs", "busy", "solid"]],
+    size: 1e9,
   });
 }
 
 export function deviceChart(set: ComparisonSet): LineChart | undefined {
   return intervalChart(set, {
-    ...{ id: "device", title: "Bytes per second of the device over time", y: "bytes" },
+    id: "device",
+    title: "Bytes per second of the device over time",
+    y: "bytes",
     figures: [
       ["deviceBytesWritten", "written", "solid"],
       ["deviceBytesRead", "read", "dashed"],

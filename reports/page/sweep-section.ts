@@ -49,7 +49,10 @@ export function sweepSection(
   const highest = metrics.map((metric) => spreadForChart(rows, metric)?.max ?? 0);
   const drawn = sweeps.map(({ title, setting, lines }, index) => {
     const chart = sweepChart({
-      ...{ id: `sweep-${index + 1}`, title, setting, figures: metrics.map(labelMetric) },
+      id: `sweep-${index + 1}`,
+      title,
+      setting,
+      figures: metrics.map(labelMetric),
       // Without latencies the rate is shown.
       initial: Math.max(0, metrics.indexOf(first)),
       lines: lines.map(({ points, ...line }) => ({
@@ -106,7 +109,8 @@ export function sweepChart({ id, title, setting, figures, initial, lines }: Swee
         return problem && spreads[index] ? [[index, problem] as const] : [];
       });
       return {
-        ...{ ...line, dash: dashOf(lines, i) },
+        ...line,
+        dash: dashOf(lines, i),
         points: points.flatMap(({ x }, at) => [x, significant(spreads[at]?.median ?? 0)]),
         ranges: spreads.flatMap((of) => [significant(of?.min ?? 0), significant(of?.max ?? 0)]),
         ...(gapsAt.length > 0 && { gapsAt }),
@@ -118,8 +122,14 @@ export function sweepChart({ id, title, setting, figures, initial, lines }: Swee
     return [figure, lines.map((_, i) => figure * lines.length + i)] as const;
   });
   return {
-    ...{ kind: "sweep", id, title, x: settingName(setting), series },
-    ...{ yLog: false, y: figures[initial]!.unit, units: figures.map(({ unit }) => unit) },
+    kind: "sweep",
+    id,
+    title,
+    x: settingName(setting),
+    series,
+    yLog: false,
+    y: figures[initial]!.unit,
+    units: figures.map(({ unit }) => unit),
     choices: [{ name: "Figure", options: figures.map(({ name }) => name), initial }],
     views: Object.fromEntries(views),
     xScale: { isLog: isGeometric(ticks), ticks, texts: ticks.map((x) => valueText(setting, x)) },

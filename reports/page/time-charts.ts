@@ -368,10 +368,14 @@ export function heatChart(set: ComparisonSet, floorNs: number): HeatChart | unde
   const lastBand = bands.reduce((a, b) => Math.max(a, b));
   const options = found.map(({ name }) => name);
   return {
-    ...{ kind: "heat", id: `${set.id}-heat`, title: "Latency over time, every operation" },
+    kind: "heat",
+    id: `${set.id}-heat`,
+    title: "Latency over time, every operation",
     choices: options.length > 1 ? [{ name: "Store", options, initial: 0 }] : [],
     maps: found.map((each) => mapOf(each, firstBand, lastBand)),
-    ...{ bandsADecade: BANDS_A_DECADE, firstBand, lastBand },
+    bandsADecade: BANDS_A_DECADE,
+    firstBand,
+    lastBand,
   };
 }
 

@@ -42,8 +42,14 @@ function trendChart({ name, y, points, levels }: FigureTrend, index: number): Li
   // A logarithmic axis has no place for 0 errors.
   const yLog = points.every(({ value }) => value > 0);
   return {
-    ...{ kind: "curve", id: `trend-${index + 1}`, title: name, y, yLog, choices: [] },
-    ...{ x: "results, oldest first", places: points.map(({ commit }) => commit) },
+    kind: "curve",
+    id: `trend-${index + 1}`,
+    title: name,
+    y,
+    yLog,
+    choices: [],
+    x: "results, oldest first",
+    places: points.map(({ commit }) => commit),
     series: [
       { label: "median of the runs", slot: 0, dash: "solid", points: values, changesAt },
       { label: "level", slot: -1, dash: "dashed", points: means },

@@ -29,7 +29,8 @@ export function listAll(
   const standing = sorted.filter(({ address }) => !notices.has(address));
   const repeats = Map.groupBy(standing, (summary) => summary.repeats?.address);
   return sorted.map((summary) => ({
-    ...{ ...summary, notice: notices.get(summary.address) },
+    ...summary,
+    notice: notices.get(summary.address),
     repeatedBy: (repeats.get(summary.address) ?? []).map(({ address, by, machine, repeats }) => {
       return { address, by, machine, repeats: repeats! };
     }),

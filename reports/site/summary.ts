@@ -99,8 +99,12 @@ export function summaryOf({ result, publisher }: Published): Summary {
   const machine = machineText(environment);
   const about = [startedAt, publisher.by, machine];
   return {
-    ...{ address: addressOf(result), title, startedAt, machine },
-    ...{ by: publisher.by, makerOf: publisher.makerOf },
+    address: addressOf(result),
+    title,
+    startedAt,
+    machine,
+    by: publisher.by,
+    makerOf: publisher.makerOf,
     standings: standings.filter(({ stores }) => stores.length > 0),
     ...(repeats !== undefined && { repeats: { address: repeats, outcome: findOutcome(result) } }),
     fingerprints: fingerprintRows(result),

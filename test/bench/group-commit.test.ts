@@ -38,9 +38,18 @@ function integrityWorkload(records: number): CoreWorkload {
 
 function drive(engine: Engine, workload: CoreWorkload, phase: "load" | "run") {
   return runPhase({
-    ...{ engine, workload, phase, clients: CLIENTS, operations: OPERATIONS },
-    ...{ offer: { kind: "closed" }, warmupOperations: 0, latency: true, notFoundFails: true },
-    ...{ clock: systemClock, timer: systemTimer, signal: new AbortController().signal },
+    engine,
+    workload,
+    phase,
+    clients: CLIENTS,
+    operations: OPERATIONS,
+    offer: { kind: "closed" },
+    warmupOperations: 0,
+    latency: true,
+    notFoundFails: true,
+    clock: systemClock,
+    timer: systemTimer,
+    signal: new AbortController().signal,
   });
 }
 
@@ -50,8 +59,12 @@ async function intactRecords(store: string, count: number) {
   const engine = await openEngine("hashlog", { dir: store, errorIfMissing: true });
   let intact = 0;
   const operation = {
-    ...{ kind: 2 as const, keyNumber: 0, field: -1, scanLength: 0 },
-    ...{ key: new Uint8Array(0), value: new Uint8Array(0) },
+    kind: 2 as const,
+    keyNumber: 0,
+    field: -1,
+    scanLength: 0,
+    key: new Uint8Array(0),
+    value: new Uint8Array(0),
   };
   const client = workload.loadClient(0, 1);
   for (let i = 0; i < count; i++) {

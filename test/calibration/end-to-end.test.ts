@@ -30,7 +30,9 @@ const TWINS = {
 
 test("of two equal entries no output prefers one, and the result can be published", async () => {
   const { out, dir, verdicts } = await runExperiment({
-    ...{ ...TWINS, repeat: 3, claims: ["one opsPerSec > two"] },
+    ...TWINS,
+    repeat: 3,
+    claims: ["one opsPerSec > two"],
     workload: { name: "workloada", records: 50, operations: 200, value: [10, 11, 12] },
   });
   expect(verdicts).toEqual(["undecided"]);
@@ -41,7 +43,9 @@ test("of two equal entries no output prefers one, and the result can be publishe
 
 test.each([1, 2])("seed %i alone decides a claim against a number only", async (seed) => {
   const { claims, err } = await runExperiment({
-    ...{ ...TWINS, seed, claims: ["one p99 < two", "one p99 < 1 s"] },
+    ...TWINS,
+    seed,
+    claims: ["one p99 < two", "one p99 < 1 s"],
     workload: { name: "workloada", records: 50, operations: 200, value: 100 },
   });
   expect(err).toContain('the claim "one p99 < two" will be undecided: it compares entries');
@@ -53,7 +57,9 @@ test.each([1, 2])("seed %i alone decides a claim against a number only", async (
 
 test("a strict quorum has no stale read, no lost write and no error", async () => {
   const { verdicts, exit } = await runExperiment({
-    ...{ target: "sim", engine: "memory", consistency: { r: 2, w: 2 } },
+    target: "sim",
+    engine: "memory",
+    consistency: { r: 2, w: 2 },
     workload: { name: "workloada", records: 50, operations: 200, value: 100 },
     claims: ["staleReads > 0", "lostWrites > 0", "errors > 0", "errors < 0", "lostWrites = 0"],
   });
@@ -68,11 +74,9 @@ test("a store that finds no key is rejected by terminal, claims, report and char
   }`;
   const blind = changedEngine(newDir(), "blind", `{ open: ${open} }`);
   const { out, dir, claims } = await runExperiment({
-    ...{
-      engine: [{ name: blind, as: "blind" }, "memory"],
-      repeat: 3,
-      claims: ["blind opsPerSec > memory"],
-    },
+    engine: [{ name: blind, as: "blind" }, "memory"],
+    repeat: 3,
+    claims: ["blind opsPerSec > memory"],
     workload: { name: "workloadc", records: 50, operations: 200, value: 100 },
   });
   const reason = "not comparable: 100 % of the reads found no record";
@@ -117,7 +121,8 @@ test("a store that fails in a later run is not ranked by its earlier ones", asyn
 
 test("a claim about the only engine is decided if that is a module of the user", async () => {
   const { verdicts } = await runExperiment({
-    ...{ engine: changedEngine(newDir(), "mine", "{}"), claims: ["errors = 0"] },
+    engine: changedEngine(newDir(), "mine", "{}"),
+    claims: ["errors = 0"],
     workload: { name: "workloadc", records: 50, operations: 200, value: 100 },
   });
   expect(verdicts).toEqual(["holds"]);

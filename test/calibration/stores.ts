@@ -51,7 +51,10 @@ function makeKnownRow({ debt = 0, tail = 3 }: Store, opsPerSec: number, isOpen: 
   const p99 = tail * mean;
   return {
     ...TEMPLATE,
-    ...{ operations: OPERATIONS, succeeded: OPERATIONS, elapsedNs, opsPerSec },
+    operations: OPERATIONS,
+    succeeded: OPERATIONS,
+    elapsedNs,
+    opsPerSec,
     settled: { ms: (debt * elapsedNs) / 1e6, opsPerSec: opsPerSec / (1 + debt) },
     latencyNs: { mean, p50: mean, p95: p99, p99, p999: p99, max: p99 },
     perOperation: listOperations("OK"),

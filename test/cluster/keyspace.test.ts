@@ -10,9 +10,15 @@ const LONGEST = createKeyspace(plain);
 
 test("what was left out", () => {
   expect(LONGEST).toEqual({
-    ...{ name: "users", replicas: { a: 3 }, conflicts: "dvv", quorum: "strict" },
-    ...{ durability: "group", siblingsMax: 100, requestMemory: 3 },
-    ...{ keyBytesMax: LONGEST.keyBytesMax, valueBytesMax: 8 * 1024 * 1024 },
+    name: "users",
+    replicas: { a: 3 },
+    conflicts: "dvv",
+    quorum: "strict",
+    durability: "group",
+    siblingsMax: 100,
+    requestMemory: 3,
+    keyBytesMax: LONGEST.keyBytesMax,
+    valueBytesMax: 8 * 1024 * 1024,
   });
   expect(LONGEST.keyBytesMax).toBeGreaterThan(32_000);
 });
@@ -20,9 +26,15 @@ test("what was left out", () => {
 test("what was given is kept, up to the last of every range", () => {
   const { keyBytesMax, valueBytesMax } = LONGEST;
   const full: KeyspaceSettings = {
-    ...{ name: `A.b-_${"9".repeat(59)}`, replicas: { a: 2, b: 0 }, conflicts: "lww" },
-    ...{ quorum: "sloppy", durability: "memory", siblingsMax: 10_000, requestMemory: 1000 },
-    ...{ keyBytesMax, valueBytesMax },
+    name: `A.b-_${"9".repeat(59)}`,
+    replicas: { a: 2, b: 0 },
+    conflicts: "lww",
+    quorum: "sloppy",
+    durability: "memory",
+    siblingsMax: 10_000,
+    requestMemory: 1000,
+    keyBytesMax,
+    valueBytesMax,
   };
   expect(createKeyspace(full)).toEqual(full);
   const least = { siblingsMax: 1, requestMemory: 0, keyBytesMax: 1, valueBytesMax: 0 };

@@ -73,7 +73,9 @@ function runProgram(code: string, env: NodeJS.ProcessEnv = {}): string {
     fs.writeFileSync(path.join(dir, "mine.ts"), engine);
     fs.writeFileSync(path.join(dir, "program.ts"), text);
     const { stdout, stderr } = spawnSync(process.execPath, ["program.ts"], {
-      ...{ cwd: dir, encoding: "utf8", env: { ...process.env, ...env } },
+      cwd: dir,
+      encoding: "utf8",
+      env: { ...process.env, ...env },
     });
     return stdout || stderr;
   } finally {

@@ -56,8 +56,12 @@ export async function expectAsRecorded(name: string, recorded: Recorded): Promis
 
 /** The order of fields means nothing. */
 const ON_A_LINE: InspectOptions = {
-  ...{ sorted: true, compact: true, breakLength: Number.POSITIVE_INFINITY },
-  ...{ depth: null, maxArrayLength: null, maxStringLength: null },
+  sorted: true,
+  compact: true,
+  breakLength: Number.POSITIVE_INFINITY,
+  depth: null,
+  maxArrayLength: null,
+  maxStringLength: null,
 };
 
 /** So many writes with no read in between are a load. */

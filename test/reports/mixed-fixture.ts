@@ -4,7 +4,12 @@ import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { makeRow } from "./fixture.ts";
 
 export const CLUSTER: ClusterSettings = {
-  ...{ nodes: 3, n: 3, level: "QUORUM", conflicts: "dvv", fanOut: "all", repair: "background" },
+  nodes: 3,
+  n: 3,
+  level: "QUORUM",
+  conflicts: "dvv",
+  fanOut: "all",
+  repair: "background",
 };
 
 export function redisCluster(writes: string, n = 3): ClusterSettings {

@@ -35,7 +35,13 @@ export function makeQuorumRow(options: QuorumOptions): Row {
     return { ...each, service: Object.fromEntries(service) as typeof each.service };
   });
   return {
-    ...{ ...base, run, opsPerSec, intervals, perOperation, target: "sim", stats: {} },
+    ...base,
+    run,
+    opsPerSec,
+    intervals,
+    perOperation,
+    target: "sim",
+    stats: {},
     cluster: { nodes: 5, n: 3, r, w, conflicts: "dvv", fanOut: "all", latency: "wan" },
     factors: { r, w },
     staleness: makeStaleness(staleReads, predicted),
@@ -49,10 +55,16 @@ function makeStaleness(staleReads: number, predicted: number | undefined): Stale
   const share = staleReads / reads;
   const half = 1.96 * Math.sqrt((share * (1 - share)) / reads) + 2 / reads;
   return {
-    ...{ reads, staleReads, writes: 50_000, versionsBehindMax: staleReads === 0 ? 0 : 3 },
+    reads,
+    staleReads,
+    writes: 50_000,
+    versionsBehindMax: staleReads === 0 ? 0 : 3,
     interval: [Math.max(0, share - half), share + half],
     ...(staleReads === 0 ? {} : { behindMs: { p50: 4.5, p99: 31, max: 77 } }),
-    ...{ writesMissed: staleReads, lostUpdates: 0, ownWritesMissed: 0, readsGoneBack: 2 },
+    writesMissed: staleReads,
+    lostUpdates: 0,
+    ownWritesMissed: 0,
+    readsGoneBack: 2,
     ...(predicted === undefined
       ? {}
       : { predicted: { staleFraction: predicted, from: "the one-way latencies of the run" } }),

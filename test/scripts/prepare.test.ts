@@ -48,7 +48,9 @@ test.each([
 test("npm pack itself stops there", () => {
   const env = { ...process.env, npm_config_loglevel: "error" };
   const { status, stdout, stderr } = spawnSync("npm", ["pack"], {
-    ...{ cwd: checkout, env, encoding: "utf8" },
+    cwd: checkout,
+    env,
+    encoding: "utf8",
   });
   expect(status).toBe(1);
   expect(stdout + stderr).toContain("without its development packages");

@@ -36,7 +36,9 @@ export async function up(dir: string, ...words: string[]): Promise<Up> {
   const exit = "exit" in first ? first.exit : undefined;
   if (exit === undefined) running.set(dir, ended);
   return {
-    ...{ exit, err, ended },
+    exit,
+    err,
+    ended,
     nodes: out === "" ? [] : JSON.parse(out).nodes,
     address: /^export RINGBENCH_CLUSTER=(\S+)$/m.exec(err)?.[1] ?? "",
   };

@@ -48,8 +48,9 @@ async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
   const { Agent } = await import("../../agents/agent.ts");
   const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
   const agent = await Agent.start({
-    ...{ listen, credentials: credentialsOf(clusterTls === undefined ? {} : { tls: clusterTls }) },
-    ...{ hasClusterTls: clusterTls !== undefined },
+    listen,
+    credentials: credentialsOf(clusterTls === undefined ? {} : { tls: clusterTls }),
+    hasClusterTls: clusterTls !== undefined,
     ...(tls === undefined ? {} : { identity: identityOf(tls) }),
   });
   const { address } = agent;

@@ -81,7 +81,11 @@ async function run(context: CliContext, config: NodeConfig, isJson: boolean): Pr
   const { signal } = interrupt;
   const runtime = realWorld(config.id, context);
   const starting = NodeProcess.start({
-    ...{ signal, config, runtime, turns: timer, ringRandom: new Random(1) },
+    signal,
+    config,
+    runtime,
+    turns: timer,
+    ringRandom: new Random(1),
     engine: await loadEngine(config.engine),
     ...(provider === undefined ? {} : { provider }),
     onEvent: (event) => {

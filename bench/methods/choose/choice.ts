@@ -126,7 +126,9 @@ export function rowOf(record: EngineRecord, workload: string): ChoiceRow {
     writeP99Ns: mergeP99(rows, "writes"),
     cpuNsPerOperation: cpuNs === undefined ? undefined : cpuNs / operations,
     peakMemoryBytes: peakAnonymousBytes,
-    ...{ peakSharedBytes, deviceBytesRead, deviceBytesWritten },
+    peakSharedBytes,
+    deviceBytesRead,
+    deviceBytesWritten,
     writeAmplification:
       deviceBytesWritten === undefined || userBytesWritten === 0
         ? undefined

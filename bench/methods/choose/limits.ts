@@ -86,7 +86,9 @@ export function scaledTo<T extends Sized>(asked: T, dataBytes: number): T {
     return { memoryBytes: less(memoryBytes), cacheBytes: less(cacheBytes) };
   });
   return {
-    ...{ ...asked, dataBytes, bounds },
+    ...asked,
+    dataBytes,
+    bounds,
     workload: { ...asked.workload, records: less(asked.workload.records) },
     run: { ...asked.run, cacheBytes: bounds[0]!.cacheBytes },
     scale: {

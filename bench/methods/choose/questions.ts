@@ -112,10 +112,16 @@ function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
   const wishes = need === "none" ? [] : parseWishes(need);
   if ("wrong" in wishes) throw new UsageError(`--need: ${wishes.wrong}`);
   return {
-    ...{ traffic, workload: { ...own, ...workload }, dataBytes, bounds, wishes, notes },
+    traffic,
+    workload: { ...own, ...workload },
+    dataBytes,
+    bounds,
+    wishes,
+    notes,
     compressionRatio: own.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
     run: {
-      ...{ durability: part.durability[0]!, ...how },
+      durability: part.durability[0]!,
+      ...how,
       seed: part.seed,
       cacheBytes: bounds[0]?.cacheBytes ?? given ?? CACHE_BYTES,
     },
@@ -197,7 +203,9 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Aske
   );
   const text = `the operations of ${path.basename(file)}`;
   return {
-    ...{ traffic: { properties: {}, isWriting, text }, dataBytes, notes },
+    traffic: { properties: {}, isWriting, text },
+    dataBytes,
+    notes,
     workload: { name: TRACE.name, valueBytes, properties: {}, records, trace: file },
   };
 }
@@ -258,7 +266,11 @@ export function describeConfig({ traffic, workload, run, dataBytes, bounds, wish
   const { load, ...others } = run;
   const { offer: _, ...asked } = load;
   return {
-    ...{ traffic: traffic.text, dataBytes, ...workloadConfig(workload), ...others, ...asked },
+    traffic: traffic.text,
+    dataBytes,
+    ...workloadConfig(workload),
+    ...others,
+    ...asked,
     ...(bound === undefined ? {} : { memoryBytes: bound.memoryBytes }),
     ...(wishes.length === 0 ? {} : { needs: wishes.map(({ text }) => text) }),
   };

@@ -292,7 +292,8 @@ function roundOf(
     const isCompared = i > 0 && samples.has(row.engine) && samples.has(defaults.engine);
     const failure = row.failure ?? whyUnfair(row, defaults) ?? whyGrowing(records[i]!, records[0]!);
     return {
-      ...{ ...entries[i]!, ...row },
+      ...entries[i]!,
+      ...row,
       ...(isCompared && { gain: measureGain(row.engine) }),
       ...(failure !== undefined && { failure }),
     };

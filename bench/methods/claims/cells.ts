@@ -15,8 +15,12 @@ export interface Cell {
 
 /** Names in experiment files, and those of the same settings in results. */
 const IN_RESULTS: Readonly<Record<string, string>> = {
-  ...{ value: "valueBytes", cache: "cacheBytes", memory: "memoryBytes" },
-  ...{ time: "seconds", thinkTime: "thinkMs", benchmark: "workload" },
+  value: "valueBytes",
+  cache: "cacheBytes",
+  memory: "memoryBytes",
+  time: "seconds",
+  thinkTime: "thinkMs",
+  benchmark: "workload",
 };
 
 /** What a plan says of a run. */

@@ -77,7 +77,9 @@ export class Checker {
       ...(verdict === "undecided" ? [this.#describeRunsNeeded(check, measured)] : []),
     ];
     return {
-      ...{ verdict, measured, slack: measureSlack(interval, region) },
+      verdict,
+      measured,
+      slack: measureSlack(interval, region),
       interval: [Math.min(interval[0], UNBOUNDED), Math.min(interval[1], UNBOUNDED)],
       ...(notes.length > 0 && { reason: notes.join("; ") }),
     };

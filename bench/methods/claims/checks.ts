@@ -96,7 +96,10 @@ function listChecks(
     const region = test.kind === "highest" ? above(1) : below(1);
     const rivals = cells.filter((other) => other !== cell);
     return findPartners(cell, rivals, along).map((other) => ({
-      ...{ cell, metric, region, other: { cell: other, metric } },
+      cell,
+      metric,
+      region,
+      other: { cell: other, metric },
       with: differenceOf(other, cell),
     }));
   }
@@ -112,7 +115,9 @@ function listChecks(
   });
   const others = findPartners(cell, meant, names);
   return others.map((other) => ({
-    ...{ cell, metric, region: findRegion(test, bound.factor) },
+    cell,
+    metric,
+    region: findRegion(test, bound.factor),
     other: { cell: other, metric: bound.metric },
     ...(others.length > 1 && { with: differenceOf(other, cell) }),
   }));

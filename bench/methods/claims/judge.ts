@@ -32,7 +32,10 @@ export function judgeClaims(given: readonly GivenClaim[], all: readonly Cell[]):
     const warning = claim.warning ?? compareRates(claim, worst.verdict, cells, checker);
     const stored = outcomes.map(({ slack: _, ...each }) => each);
     return {
-      ...{ ...given[i]!, ...worst, unit: findUnit(claim), method: METHOD_VERSION },
+      ...given[i]!,
+      ...worst,
+      unit: findUnit(claim),
+      method: METHOD_VERSION,
       ...(warning !== undefined && { warning }),
       ...(stored.length > 1 && { worst: setting, cases: stored }),
     };

@@ -96,7 +96,11 @@ export function judgeSets(base: RunSet, head: RunSet, options: JudgementOptions)
   ];
   return {
     verdict: combineVerdicts(metrics, hasLostRuns),
-    ...{ metrics, differences: found, notes, rules, ...(hasLostRuns && { hasLostRuns }) },
+    metrics,
+    differences: found,
+    notes,
+    rules,
+    ...(hasLostRuns && { hasLostRuns }),
   };
 }
 
@@ -311,7 +315,8 @@ export function judge(pairs: readonly MetricPair[], rules: GateRules): MetricVer
       ...pair,
       medians: [spread(base.values)?.median, spread(head.values)?.median],
       ...(isComparable(pair) ? test.shift(base.values, head.values, rules.alpha) : NO_SHIFT),
-      ...{ p: ps.get(pair) ?? 1, adjustedP: adjusted[family.indexOf(pair)] ?? 1 },
+      p: ps.get(pair) ?? 1,
+      adjustedP: adjusted[family.indexOf(pair)] ?? 1,
     };
     const ended = againstLimit(found) ?? compareWithZeros(found, rules) ?? untestable(found);
     return { ...found, ...(ended ?? verdictOf(found, rules, family.length)) };

@@ -90,7 +90,11 @@ export function isSpeed(name: string): boolean {
  * did the same work, which a row of db_bench can show only next to another store.
  */
 export const FOUND_READS: Metric = {
-  ...{ name: "foundReads", aliases: [], title: "Records found", unit: "share", kind: "cost" },
+  name: "foundReads",
+  aliases: [],
+  title: "Records found",
+  unit: "share",
+  kind: "cost",
   read: ({ perOperation, faults }) => {
     const reads = perOperation.find(({ operation }) => operation === "READ");
     if (!reads?.count || faults?.length) return undefined;

@@ -194,7 +194,9 @@ function mergeRequests(pair: MetricPair, said: readonly Wanted[]): MetricPair {
   const isLimitOnly = said.every((each) => each.limit && each.minChange === undefined);
   const isAlsoPlain = said.some((each) => (each.limit ?? each.minChange) === undefined);
   return {
-    ...{ ...pair, limits, isWanted: true },
+    ...pair,
+    limits,
+    isWanted: true,
     ...(isAlsoPlain && minChange !== undefined && { isAlsoPlain }),
     ...(minChange === undefined ? {} : { minChange }),
     ...(isLimitOnly ? { isLimitOnly } : {}),

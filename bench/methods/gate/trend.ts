@@ -199,15 +199,25 @@ function trendOf(
     const [first, last] = likelyPlaces(levels, indexes.indexOf(found.index));
     return {
       ...found,
-      ...{ isRegression, after: points[indexes[first - 1]!]!, until: points[indexes[last]!]! },
+      isRegression,
+      after: points[indexes[first - 1]!]!,
+      until: points[indexes[last]!]!,
     };
   });
   const newest = changes.at(-1);
   const isNews = newest !== undefined && newest.index >= points.length - recent;
   const told = isNews ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
   return {
-    ...{ name: nameOf(metrics[0]!), unit, machine, configuration, conditions },
-    ...{ points, changes, outliers, isCurrent, notes: [] },
+    name: nameOf(metrics[0]!),
+    unit,
+    machine,
+    configuration,
+    conditions,
+    points,
+    changes,
+    outliers,
+    isCurrent,
+    notes: [],
     verdict: points.length < RESULTS_MIN ? "insufficient" : told,
   };
 }
@@ -223,17 +233,21 @@ export function trendDocument(trends: readonly Trend[]): TrendDocument {
   return {
     verdict: overallOf(trends),
     metrics: trends.map((trend) => ({
-      ...{ name: trend.name, unit: trend.unit },
+      name: trend.name,
+      unit: trend.unit,
       machine: JSON.parse(trend.machine),
       configuration: JSON.parse(trend.configuration),
       conditions: JSON.parse(trend.conditions),
-      ...{ current: trend.isCurrent, results: trend.points.length, verdict: trend.verdict },
+      current: trend.isCurrent,
+      results: trend.points.length,
+      verdict: trend.verdict,
       ...(trend.notes.length > 0 && { notes: trend.notes }),
       changePoints: trend.changes.map((change) => ({
         index: change.index,
         commits: [change.after.commit || null, change.until.commit || null],
         startedAt: trend.points[change.index]!.startedAt,
-        ...{ before: change.meanBefore, after: change.meanAfter },
+        before: change.meanBefore,
+        after: change.meanAfter,
         changePercent: change.meanBefore === 0 ? null : Number((100 * changeOf(change)).toFixed(3)),
         p: change.p,
         verdict: change.isRegression ? "regressed" : "improved",
@@ -277,8 +291,13 @@ export function headline(trends: readonly Trend[]): string {
 }
 
 const CHART_UNITS: Readonly<Record<MetricUnit, FigureTrend["y"]>> = {
-  ...{ "ops/s": "rate", ns: "nanoseconds", bytes: "bytes", times: "times" },
-  ...{ share: "percent", count: "count", periods: "count" },
+  "ops/s": "rate",
+  ns: "nanoseconds",
+  bytes: "bytes",
+  times: "times",
+  share: "percent",
+  count: "count",
+  periods: "count",
 };
 
 /** Converts a trend for the page. */
@@ -297,7 +316,8 @@ export function figureTrendOf(trend: Trend): FigureTrend {
   ];
   const scale = unit === "share" ? 100 : 1;
   return {
-    ...{ name, y: CHART_UNITS[unit] },
+    name,
+    y: CHART_UNITS[unit],
     points: points.map((point) => ({ commit: pointName(point), value: scale * point.value })),
     levels: [
       { from: 0, mean: scale * first },

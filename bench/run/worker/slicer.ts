@@ -85,7 +85,9 @@ export class Slicer {
     const isWorking = isWritten(this.#settledBytes) || (debtBytesOf(engine) ?? 0) > 0;
     if (isUnsettled || !(isWorking || isInMemory)) return undefined;
     const settling = await settle({
-      ...{ dir: this.#dir, engine, onDebt: this.#tellDebt },
+      dir: this.#dir,
+      engine,
+      onDebt: this.#tellDebt,
       ...(this.#isSample && { flush: () => engine.flush() }),
       isOver: () => this.#signal.aborted,
     });

@@ -21,8 +21,11 @@ const NO_TLS = "ringbench reaches this store without TLS only";
 const login = { user: LOGIN, username: LOGIN, password: LOGIN };
 
 const REDIS = {
-  ...{ ...login, host: HOST, port: HOST },
-  ...{ ssl_cert_reqs: AUTHORITY, ssl_ca_certs: AUTHORITY },
+  ...login,
+  host: HOST,
+  port: HOST,
+  ssl_cert_reqs: AUTHORITY,
+  ssl_ca_certs: AUTHORITY,
 };
 const DATABASE =
   "write the number of the database behind the port, as in redis://HOST:PORT/3; sockets are not reached";
@@ -35,7 +38,9 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
     pathCure: "ringbench writes into a keyspace of its own: leave out what is behind the port",
     used: {},
     instead: {
-      ...{ ...login, ssl: NO_TLS, tls: NO_TLS },
+      ...login,
+      ssl: NO_TLS,
+      tls: NO_TLS,
       consistency: "--reads and --writes name the levels",
     },
   },
@@ -44,8 +49,12 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
     pathCure: "etcd has no databases: leave out what is behind the port",
     used: {},
     instead: {
-      ...{ ...login, ssl: "write etcds:// for TLS", tls: "write etcds:// for TLS" },
-      ...{ cacert: AUTHORITY, cert: CLIENT_CERTIFICATE, key: CLIENT_CERTIFICATE },
+      ...login,
+      ssl: "write etcds:// for TLS",
+      tls: "write etcds:// for TLS",
+      cacert: AUTHORITY,
+      cert: CLIENT_CERTIFICATE,
+      key: CLIENT_CERTIFICATE,
     },
   },
   postgres: {
@@ -56,15 +65,24 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
       ssl: ["true", "false", "1", "0"],
       channel_binding: ["disable", "prefer", "require"],
       target_session_attrs: ["any", "read-write", "primary"],
-      ...{ application_name: "any", options: "any", schema: "any" },
+      application_name: "any",
+      options: "any",
+      schema: "any",
       sslrootcert: ["system"],
     },
     instead: {
-      ...{ ...login, host: HOST, hostaddr: HOST, port: HOST },
+      ...login,
+      host: HOST,
+      hostaddr: HOST,
+      port: HOST,
       dbname: "write /DATABASE behind the port",
-      ...{ currentSchema: "write schema=NAME", search_path: "write schema=NAME" },
-      ...{ ssl: AUTHORITY, sslmode: AUTHORITY, sslrootcert: AUTHORITY },
-      ...{ sslcert: CLIENT_CERTIFICATE, sslkey: CLIENT_CERTIFICATE },
+      currentSchema: "write schema=NAME",
+      search_path: "write schema=NAME",
+      ssl: AUTHORITY,
+      sslmode: AUTHORITY,
+      sslrootcert: AUTHORITY,
+      sslcert: CLIENT_CERTIFICATE,
+      sslkey: CLIENT_CERTIFICATE,
       pgbouncer: "name the server itself, since a pooler forgets what commits are to wait for",
     },
   },
@@ -73,8 +91,11 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
     pathCure: DATABASE,
     used: {},
     instead: {
-      ...{ ...REDIS, db: DATABASE, database: DATABASE },
-      ...{ ssl: "write rediss:// for TLS", tls: "write rediss:// for TLS" },
+      ...REDIS,
+      db: DATABASE,
+      database: DATABASE,
+      ssl: "write rediss:// for TLS",
+      tls: "write rediss:// for TLS",
     },
   },
   "redis-cluster": {

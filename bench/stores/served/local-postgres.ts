@@ -117,8 +117,11 @@ class LocalPostgres extends ServerGroup {
     }
     const { programs, user, syncs } = this.#ways;
     const settings = {
-      ...{ listen_addresses: HOST, port: ports.get(name), unix_socket_directories: "" },
-      ...{ cluster_name: name, fsync: syncs ? "on" : "off" },
+      listen_addresses: HOST,
+      port: ports.get(name),
+      unix_socket_directories: "",
+      cluster_name: name,
+      fsync: syncs ? "on" : "off",
       // Those who read from a replica are still there when it takes over, and the writers come.
       max_connections: 300,
       // Else a replica waits for five seconds before it looks for a lost primary again.

@@ -25,14 +25,26 @@ export function servedModule(
 ): StoreModule<OtherMeasured> {
   const supports: Capabilities = {
     durability: [store.durability],
-    ...{ scan: true, snapshot: false, scanIsolation: false, atomicBatch: false },
-    ...{ synchronous: false, verify: false, checkpoint: false, compact: false },
-    ...{ verifiesReads: true, persistent: true },
-    ...{ minKeyBytes: 0, maxKeyBytes: 1024, maxValueBytes: VALUE_BYTES_MAX },
+    scan: true,
+    snapshot: false,
+    scanIsolation: false,
+    atomicBatch: false,
+    synchronous: false,
+    verify: false,
+    checkpoint: false,
+    compact: false,
+    verifiesReads: true,
+    persistent: true,
+    minKeyBytes: 0,
+    maxKeyBytes: 1024,
+    maxValueBytes: VALUE_BYTES_MAX,
   };
   const { copies: n, servers: nodes = n, version, notes } = store;
   return {
-    ...{ name, supports, notes, version: () => version },
+    name,
+    supports,
+    notes,
+    version: () => version,
     cluster: { nodes, n, reads: use.read, writes: use.write, conflicts: "lww" },
     open: async () => {
       const taken = { isAny: isLoaded };

@@ -119,7 +119,8 @@ class Clusters {
     const cluster = this.#driver.createCluster({
       rootNodes: [{ url: serverAddress(this.#address).href }],
       defaults: {
-        ...{ ...CONNECTION, ...login },
+        ...CONNECTION,
+        ...login,
         socket: {
           ...CONNECTION.socket,
           reconnectStrategy: (retries, cause) => isOpen && reconnectAfter(retries, cause),

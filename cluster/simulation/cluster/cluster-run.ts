@@ -95,7 +95,14 @@ export async function runCluster(
   let processes = 0;
   const sessionOf = (name: string, dc?: string): ClientSession =>
     new ClientSession({
-      ...{ name, world, ring, shape, history, answers, many, habits: habitsOf(name) },
+      name,
+      world,
+      ring,
+      shape,
+      history,
+      answers,
+      many,
+      habits: habitsOf(name),
       ...(dc === undefined ? {} : { dc }),
       random: random.split("sessions").split(name),
       nextProcess: () => processes++,

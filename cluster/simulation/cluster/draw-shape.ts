@@ -160,8 +160,13 @@ const PROBE_TIMEOUT_MS = 100;
 export function quickProfile(roundTripMs: number): Partial<SwimSettings> {
   const probeTimeoutMs = PROBE_TIMEOUT_MS + Math.ceil(1.25 * roundTripMs);
   return {
-    ...{ probeTimeoutMs, probeIntervalMs: 2 * probeTimeoutMs },
-    ...{ suspicionMult: 3, suspicionMaxMult: 3, gossipIntervalMs: 50 },
-    ...{ pushPullIntervalMs: 3000, gossipToTheDeadMs: 5000, reconnectIntervalMs: 500 },
+    probeTimeoutMs,
+    probeIntervalMs: 2 * probeTimeoutMs,
+    suspicionMult: 3,
+    suspicionMaxMult: 3,
+    gossipIntervalMs: 50,
+    pushPullIntervalMs: 3000,
+    gossipToTheDeadMs: 5000,
+    reconnectIntervalMs: 500,
   };
 }

@@ -84,7 +84,11 @@ export class ClusterMachines {
       copies === undefined ? undefined : new LossGuard(holdersOn(ring, shape.keyspace), copies);
     this.#guard = guard;
     this.world = new World({
-      ...{ random, nodes: ids, faults, planted, standBy: extension?.standBy ?? [] },
+      random,
+      nodes: ids,
+      faults,
+      planted,
+      standBy: extension?.standBy ?? [],
       distanceOf: distanceOf(plan),
       allows: (fault) => guard?.allows(fault) ?? true,
       boot: (runtime, watch) => this.#boot(runtime, watch),

@@ -134,8 +134,11 @@ export function clientOf(session: string): NodeId {
 
 /** Common settings of most scenarios, which override those that matter to them. */
 export const USUAL_CLUSTER = {
-  ...{ partitions: 16, requestsMax: 1000, valueBytes: 50 },
-  ...{ timeoutMs: 2000, attemptTimeoutMs: 500 },
+  partitions: 16,
+  requestsMax: 1000,
+  valueBytes: 50,
+  timeoutMs: 2000,
+  attemptTimeoutMs: 500,
 } as const;
 
 /**
@@ -147,7 +150,10 @@ export const LONG_ABSENCE = { maxMs: 60_000, requestMemory: 1000 } as const;
 
 /** Reads that ask all replicas, and repair none. */
 export const READ_ONLY_MODE: ReadMode = {
-  ...{ fanOut: "all", digests: true, repair: "off", hedge: false },
+  fanOut: "all",
+  digests: true,
+  repair: "off",
+  hedge: false,
 };
 
 /** Nodes of one data centre, each in a rack of its own. */

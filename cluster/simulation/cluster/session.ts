@@ -102,8 +102,12 @@ export class ClientSession {
     this.client = new ClusterClient(
       clientRuntime(parts.world, clientOf(parts.name), parts.random),
       {
-        ...{ ring, keyspaces: [shape.keyspace], timeoutMs: shape.timeoutMs },
-        ...{ attemptTimeoutMs: shape.attemptTimeoutMs, backoffMs: 20, attemptsMax: 4 },
+        ring,
+        keyspaces: [shape.keyspace],
+        timeoutMs: shape.timeoutMs,
+        attemptTimeoutMs: shape.attemptTimeoutMs,
+        backoffMs: 20,
+        attemptsMax: 4,
         route: parts.random.nextBelow(2) === 0 ? "any" : "replica",
         ...(dc === undefined ? {} : { dc }),
         ...habits?.client,
@@ -367,7 +371,9 @@ function pageOf({ entries, next, answeredBy, coordinator, attempts }: PageAnswer
   return {
     entries: entries.map((entry) => ({ ...entry, key: Buffer.from(entry.key).toString() })),
     next: next && Buffer.from(next).toString(),
-    ...{ answeredBy, coordinator, attempts },
+    answeredBy,
+    coordinator,
+    attempts,
   };
 }
 

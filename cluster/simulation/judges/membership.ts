@@ -74,7 +74,9 @@ export class ViewJudge {
 
   verdicts(): Verdict[] {
     return NAMES.map((checker) => ({
-      ...{ checker, violations: this.#found.get(checker)!, undecided: [] },
+      checker,
+      violations: this.#found.get(checker)!,
+      undecided: [],
       operations: this.#checked.get(checker)!,
     }));
   }

@@ -166,7 +166,9 @@ function changesOf(plans: readonly SeenPlan[]): SeenChange[] {
     // A change that was given up ends with the same number of nodes.
     if (step !== "stable" || ring.nodes.length === before.nodes.length) continue;
     changes.push({
-      ...{ beginMs, endMs: atMs, by: ring.nodes.length - before.nodes.length },
+      beginMs,
+      endMs: atMs,
+      by: ring.nodes.length - before.nodes.length,
       movedShare: movedShare(movesBetween(before, ring)),
       idealShare: idealShare(before.nodes, ring.nodes),
     });
@@ -209,8 +211,10 @@ export function scalingCounts(day: SeenDay, dayMs: number, taken: ClusterRun["ta
       samples.filter((it) => it.need > it.nodes * (1 + tolerance)).length,
       samples.length,
     ),
-    ...{ movedShare: sumOf("movedShare"), idealShare: sumOf("idealShare") },
-    ...{ keysTaken: taken.keys, bytesTaken: taken.bytes },
+    movedShare: sumOf("movedShare"),
+    idealShare: sumOf("idealShare"),
+    keysTaken: taken.keys,
+    bytesTaken: taken.bytes,
   };
 }
 
@@ -222,9 +226,14 @@ export function scalingFigures(counts: Counts): Figures {
     Object.fromEntries(Object.entries(of).map(([name, sum]) => [name, rounded(sum / days)]));
   const { movedShare = 0, idealShare = 0 } = sums;
   return {
-    ...{ days, nodes: ofDay(nodes as Flat), needed: ofDay(needed as Flat), ...ofDay(sums) },
+    days,
+    nodes: ofDay(nodes as Flat),
+    needed: ofDay(needed as Flat),
+    ...ofDay(sums),
     movedAgainstIdeal: rounded(share(movedShare, idealShare)),
-    ...{ flaps, keysTaken, bytesTaken },
+    flaps,
+    keysTaken,
+    bytesTaken,
   };
 }
 

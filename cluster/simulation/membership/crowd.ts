@@ -85,7 +85,10 @@ export async function measureCrowd(settings: CrowdSettings): Promise<CrowdMeasur
     else falseDeaths++;
   };
   const crowd = new Crowd({
-    ...{ random, members, later: 1, ...rest },
+    random,
+    members,
+    later: 1,
+    ...rest,
     onEvent: see,
     onMeta: (observer, node) => {
       if (node === metaNode && crowd.world.nowMs >= META_MS) meta.hear(observer, crowd.world.nowMs);
@@ -115,9 +118,14 @@ export async function measureCrowd(settings: CrowdSettings): Promise<CrowdMeasur
   const share = (count: number, ms: number): number => count / members / (ms / 1000);
   const lasts = [...dead.values()].map(({ lastMs }) => lastMs);
   return {
-    ...{ digest: crowd.world.trace.digest(), events: crowd.world.scheduler.events },
-    ...{ virtualMs: endMs, joinMs: join.lastMs, metaMs: meta.lastMs, falseDeaths },
-    ...{ idleMessages: share(idle.messages, IDLE_MS), idleBytes: share(idle.bytes, IDLE_MS) },
+    digest: crowd.world.trace.digest(),
+    events: crowd.world.scheduler.events,
+    virtualMs: endMs,
+    joinMs: join.lastMs,
+    metaMs: meta.lastMs,
+    falseDeaths,
+    idleMessages: share(idle.messages, IDLE_MS),
+    idleBytes: share(idle.bytes, IDLE_MS),
     firstSuspectMs: meanOf([...suspected.values()].map(({ firstMs }) => firstMs)),
     firstDeadMs: meanOf([...dead.values()].map(({ firstMs }) => firstMs)),
     allDeadMs: meanOf(lasts),
@@ -168,7 +176,10 @@ export async function measureColdStart(
   let [allMs, mostMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
   let sent = { messages: 0, bytes: 0 };
   const crowd = new Crowd({
-    ...{ random, members, later: members, ...rest },
+    random,
+    members,
+    later: members,
+    ...rest,
     onEvent: (_observer, { kind, atMs }) => {
       if (kind !== "alive") return;
       known++;
@@ -185,9 +196,13 @@ export async function measureColdStart(
   const endMs = 90_000;
   await crowd.run(endMs);
   return {
-    ...{ digest: crowd.world.trace.digest(), events: crowd.world.scheduler.events },
-    ...{ virtualMs: endMs, allMs, mostMs },
-    ...{ messages: sent.messages / members, bytes: sent.bytes / members },
+    digest: crowd.world.trace.digest(),
+    events: crowd.world.scheduler.events,
+    virtualMs: endMs,
+    allMs,
+    mostMs,
+    messages: sent.messages / members,
+    bytes: sent.bytes / members,
   };
 }
 
@@ -233,12 +248,19 @@ export class Crowd {
     this.nodes = Array.from({ length: members }, (_, i) => `n${i + 1}`);
     const late = new Set(this.nodes.slice(members - later));
     this.world = new World({
-      ...{ random, nodes: this.nodes, faults, planted },
+      random,
+      nodes: this.nodes,
+      faults,
+      planted,
       boot: (runtime) => {
         const node = runtime.nodeId;
         this.#wallMs = () => runtime.clock.wallMs();
         const process = new MemberProcess(runtime, {
-          ...{ cluster: CLUSTER, seeds: [this.nodes[0]!], profile, detector, aheadMs: 0 },
+          cluster: CLUSTER,
+          seeds: [this.nodes[0]!],
+          profile,
+          detector,
+          aheadMs: 0,
           onEvent: (event) => onEvent(node, event),
           onMeta: (of) => onMeta?.(node, of),
           onSend: (bytes) => {

@@ -56,8 +56,13 @@ export async function measureDetection(settings: DetectionSettings): Promise<Det
   const loss = { lossPercent, duplicatePercent: 0, reorderPercent: 0 };
   const flaky = { kind: "flaky", atMs: ACQUAINT_MS, forMs: 1e12, ...loss } as const;
   const crowd = new Crowd({
-    ...{ random: random.split("crowd"), members, later: 0, detector: "swim", profile },
-    ...{ faults: lossPercent === 0 ? [] : [flaky], planted: undefined },
+    random: random.split("crowd"),
+    members,
+    later: 0,
+    detector: "swim",
+    profile,
+    faults: lossPercent === 0 ? [] : [flaky],
+    planted: undefined,
     onEvent: (observer, event) => {
       // Others only repeat what the accuser says.
       if (next === undefined && event.kind === "dead" && event.by === observer) deaths++;

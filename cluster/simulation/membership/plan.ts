@@ -91,7 +91,10 @@ export function drawMemberPlan(random: RandomStream, chaosMs: number): MemberPla
   const bounds = boundsOf(count, settings, detector);
   const script = drawScript(random.split("script"), { members, chaosMs, bounds });
   const chaos = drawFaults(random.split("faults"), {
-    ...{ nodes: members, chaosMs: chaosMs / STRETCH, kinds: KINDS, deadMax: count - 1 },
+    nodes: members,
+    chaosMs: chaosMs / STRETCH,
+    kinds: KINDS,
+    deadMax: count - 1,
     everyMs: 300 + shape.nextBelow(2000),
   });
   const ids = stranger === undefined ? members : [...members, stranger.node];
@@ -101,8 +104,14 @@ export function drawMemberPlan(random: RandomStream, chaosMs: number): MemberPla
     faults: [...chaos.map(stretch), ...script.faults],
     operations: [],
     shape: {
-      ...{ members, seeds, detector, profile, stranger },
-      ...{ actions: script.actions, deaths: script.deaths, isolation: script.isolation },
+      members,
+      seeds,
+      detector,
+      profile,
+      stranger,
+      actions: script.actions,
+      deaths: script.deaths,
+      isolation: script.isolation,
       endMs: script.endMs + 2 * settings.pushPullIntervalMs,
     },
   };
@@ -147,7 +156,10 @@ function drawScript(random: RandomStream, { members, chaosMs, bounds }: Frame): 
   });
   const isolatedMs = deathsMs + DEATHS_WITHIN_MS + deadMs + convergeMs;
   const isolation: PartitionFault = {
-    ...{ kind: "partition", atMs: isolatedMs, forMs: isolationMs, group: [drawn()] },
+    kind: "partition",
+    atMs: isolatedMs,
+    forMs: isolationMs,
+    group: [drawn()],
   };
   const pausesMs = isolatedMs + isolationMs + convergeMs;
   const actions: MemberAction[] = [];

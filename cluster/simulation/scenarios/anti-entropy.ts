@@ -50,7 +50,10 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   });
   const level = { level: "QUORUM" } as const;
   return {
-    ...{ nodes, faults, chaosMs: virtualMs, calmMs: CALM_MS },
+    nodes,
+    faults,
+    chaosMs: virtualMs,
+    calmMs: CALM_MS,
     operations: drawWrites(random.split("operations"), virtualMs),
     returns: faults.slice(-1).map(({ group }) => ({ atMs: virtualMs, nodes: group })),
     isCalm: true,
@@ -60,7 +63,8 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       valueBytes: 100,
       keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, requestMemory: 64 }),
       ask: {
-        ...{ read: level, write: level },
+        read: level,
+        write: level,
         mode: READ_ONLY_MODE,
       },
       hints: { windowMs: HINT_WINDOW_MS },
@@ -95,7 +99,9 @@ function countsOf({ catchUps, world, auditMs }: ClusterRun) {
   // Keys that were in transit when the last one arrived count as repair.
   const quietMs = equalMs + INTERVAL_MS;
   return {
-    ...{ runs: 1, lackingCopies: lacking, convergedMs: timeCounts([doneMs]) },
+    runs: 1,
+    lackingCopies: lacking,
+    convergedMs: timeCounts([doneMs]),
     hints: countHints(world.nodeEvents),
     during: countRepair(world.nodeEvents, 0, back.atMs),
     repair: countRepair(world.nodeEvents, back.atMs, quietMs),

@@ -70,25 +70,36 @@ function draw(random: RandomStream, virtualMs: number): DayPlan {
   const bare = drawShape(random.split("shape"), founders);
   const day = new Day(random.split("day"));
   const operations = drawOperations(random.split("operations"), {
-    ...{ untilMs: virtualMs, hasDeletes: true, hasScans: false },
+    untilMs: virtualMs,
+    hasDeletes: true,
+    hasScans: false,
   });
   const replicas = bare.keyspace.replicas.dc1!;
   // A request is counted by its coordinator, and by those of its replicas that are other nodes.
   const peakPerSecond = 0.85 * (1 + replicas) * day.peakOf(OPERATIONS_PER_SEC);
   return {
-    ...{ nodes, chaosMs: virtualMs, pool: machines.slice(MIN) },
+    nodes,
+    chaosMs: virtualMs,
+    pool: machines.slice(MIN),
     faults: drawFaults(random.split("faults"), {
       nodes: machines.slice(0, MAX).map(({ id }) => id),
-      ...{ chaosMs: virtualMs, kinds: KINDS, deadMax: 1, everyMs: virtualMs / FAULTS },
+      chaosMs: virtualMs,
+      kinds: KINDS,
+      deadMax: 1,
+      everyMs: virtualMs / FAULTS,
     }),
     operations: day.spread(operations, virtualMs),
     shape: { ...bare, ring: ringOfCluster(bare, random.split("ring")) },
     settings: {
-      ...{ min: MIN, max: MAX, requestsPerSecond: peakPerSecond / PEAK_NODES },
+      min: MIN,
+      max: MAX,
+      requestsPerSecond: peakPerSecond / PEAK_NODES,
       // For a day of 24 hours, the autoscaler checks the load of the last 36 minutes every 6
       // minutes, and waits two hours after an addition.
-      ...{ intervalMs: virtualMs / 240, smoothingMs: virtualMs / 40 },
-      ...{ coolDownMs: virtualMs / 12, graceMs: virtualMs / 12 },
+      intervalMs: virtualMs / 240,
+      smoothingMs: virtualMs / 40,
+      coolDownMs: virtualMs / 12,
+      graceMs: virtualMs / 12,
     },
   };
 }
@@ -97,14 +108,17 @@ function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): Simula
   const n = 2 + random.nextBelow(2);
   const write = 1 + random.nextBelow(n);
   return {
-    ...{ ...USUAL_CLUSTER, ringNodes, partitions: PARTITIONS },
+    ...USUAL_CLUSTER,
+    ringNodes,
+    partitions: PARTITIONS,
     keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
     ask: {
       read: { count: n - write + 1 },
       write: { count: write },
       mode: { fanOut: "all", digests: true, repair: "background", hedge: false },
     },
-    ...{ timeoutMs: 3000, attemptTimeoutMs: 300 },
+    timeoutMs: 3000,
+    attemptTimeoutMs: 300,
     antiEntropy: { intervalMs: 4000, confirmMs: 200 },
   };
 }
@@ -291,7 +305,11 @@ export const autoscale = clusterScenario({
   extensionOf: ({ shape, settings, pool }, random) => {
     const sampleMs = settings.intervalMs!;
     return new MachinePool({
-      ...{ ring: shape.ring!, pool, settings, sampleMs, random: random.split("stage") },
+      ring: shape.ring!,
+      pool,
+      settings,
+      sampleMs,
+      random: random.split("stage"),
     });
   },
   judge: (run, { shape, settings, chaosMs }, { plans, samples, doubles }) => {

@@ -80,8 +80,11 @@ function draw(random: RandomStream, virtualMs: number): CapPlan {
   const operations = [
     ...drawReadsAndWrites(random.split("operations"), {
       sessions: [...sessionsOf(true), ...sessionsOf(false)],
-      ...{ fromMs: 0, untilMs: cut.toMs, keys: KEYS },
-      ...{ paceMinMs: PACE_MIN_MS, paceSpreadMs: PACE_SPREAD_MS },
+      fromMs: 0,
+      untilMs: cut.toMs,
+      keys: KEYS,
+      paceMinMs: PACE_MIN_MS,
+      paceSpreadMs: PACE_SPREAD_MS,
     }),
     ...reconciliation(cut.toMs + SETTLE_MS),
   ];

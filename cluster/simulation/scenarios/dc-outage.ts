@@ -107,7 +107,11 @@ function draw(random: RandomStream, virtualMs: number): OutagePlan {
   const shape = shapeOf(ringNodes, dcs);
   const lost = ringNodes.filter(({ dc }) => dc === lostDc).map(({ id }) => id);
   const plan: ClusterPlan = {
-    ...{ nodes, faults: [], chaosMs: toMs + AFTER_MS, shape, isCalm: true },
+    nodes,
+    faults: [],
+    chaosMs: toMs + AFTER_MS,
+    shape,
+    isCalm: true,
     operations: drawOperations(random.split("operations"), dcs.length, toMs + AFTER_MS),
     returns: [{ atMs: toMs, nodes: lost }],
   };
@@ -120,10 +124,15 @@ function shapeOf(ringNodes: readonly RingNode[], dcs: readonly string[]): Simula
   const replicas = Object.fromEntries(dcs.map((dc) => [dc, REPLICAS]));
   const level = { level: "QUORUM" } as const;
   return {
-    ...{ ...USUAL_CLUSTER, ringNodes, wan, membership: quickProfile(roundTripMaxMs(wan)) },
+    ...USUAL_CLUSTER,
+    ringNodes,
+    wan,
+    membership: quickProfile(roundTripMaxMs(wan)),
     keyspace: createKeyspace({ name: "data", replicas, requestMemory: 64 }),
     ask: { read: level, write: level, mode: READ_MODE },
-    ...{ timeoutMs: TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_MS, valueBytes: 200 },
+    timeoutMs: TIMEOUT_MS,
+    attemptTimeoutMs: ATTEMPT_MS,
+    valueBytes: 200,
     antiEntropy: { intervalMs: 60_000, confirmMs: 200 },
   };
 }
@@ -153,8 +162,11 @@ function drawOperations(random: RandomStream, dcs: number, untilMs: number): Pla
   const sessions = [...Array(LEVELS.length * (dcs + 1)).keys()];
   return drawReadsAndWrites(random, {
     sessions: sessions.filter((session) => session % (dcs + 1) < dcs),
-    ...{ fromMs: START_MS, untilMs, keys: KEYS },
-    ...{ paceMinMs: PACE_MIN_MS, paceSpreadMs: PACE_SPREAD_MS },
+    fromMs: START_MS,
+    untilMs,
+    keys: KEYS,
+    paceMinMs: PACE_MIN_MS,
+    paceSpreadMs: PACE_SPREAD_MS,
   });
 }
 
@@ -316,9 +328,13 @@ function countsOf(
   };
   const { lacking, hintsMs, doneMs } = catchUps[0]!;
   return {
-    ...{ outages: 1, left: levels(false), lost: levels(true), lackingCopies: lacking },
+    outages: 1,
+    left: levels(false),
+    lost: levels(true),
+    lackingCopies: lacking,
     hints: countHints(world.nodeEvents),
-    ...{ hintsMs: timeCounts([hintsMs]), caughtUpMs: timeCounts([doneMs]) },
+    hintsMs: timeCounts([hintsMs]),
+    caughtUpMs: timeCounts([doneMs]),
     repair: countRepair(world.nodeEvents, outage.toMs, auditMs),
   };
 }

@@ -68,13 +68,18 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const bare = drawShape(own, ids, story);
   const operations = drawDeletes(random.split("operations"), virtualMs + ASK_AFTER_MS);
   const others = drawFaults(random.split("faults"), {
-    ...{ nodes: ids, chaosMs: virtualMs, deadMax: 1, everyMs: 2000 + own.nextBelow(2000) },
+    nodes: ids,
+    chaosMs: virtualMs,
+    deadMax: 1,
+    everyMs: 2000 + own.nextBelow(2000),
     // With last-write-wins, clocks must differ by less than `graceMs` (docs/deletes.md).
     kinds: bare.keyspace.conflicts === "lww" ? KINDS : [...KINDS, "clock-jump"],
   });
   const place = { ids, untilMs: virtualMs, graceMs: GRACE_MS };
   return {
-    ...{ nodes, chaosMs: virtualMs, operations },
+    nodes,
+    chaosMs: virtualMs,
+    operations,
     shape: { ...bare, ring: ringOfCluster(bare, random.split("ring")) },
     restMs: REST_GRACES * GRACE_MS + 10_000,
     ...drawStory(story, random.split("story"), place, others),
@@ -90,7 +95,9 @@ function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): 
     ringNodes: inOneCentre(ids),
     ...USUAL_CLUSTER,
     keyspace: createKeyspace({
-      ...{ name: "data", replicas: { dc1: n }, requestMemory: LONG_ABSENCE.requestMemory },
+      name: "data",
+      replicas: { dc1: n },
+      requestMemory: LONG_ABSENCE.requestMemory,
       quorum: isSloppy ? "sloppy" : "strict",
       conflicts: CONFLICTS[random.nextBelow(CONFLICTS.length)]!,
     }),
@@ -104,7 +111,8 @@ function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): 
         hedge: false,
       },
     },
-    ...{ timeoutMs: TIMEOUT_MS, attemptTimeoutMs: 300 },
+    timeoutMs: TIMEOUT_MS,
+    attemptTimeoutMs: 300,
     antiEntropy: { intervalMs: 2000 + random.nextBelow(2000), confirmMs: 200, graceMs: GRACE_MS },
   };
 }

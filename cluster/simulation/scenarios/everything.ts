@@ -68,7 +68,11 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const faults = byTime([...others, ...damage]);
   const changeAt = (share: number): number => Math.floor(virtualMs * share);
   return {
-    ...{ nodes, chaosMs: virtualMs, faults, operations, shape: whole },
+    nodes,
+    chaosMs: virtualMs,
+    faults,
+    operations,
+    shape: whole,
     diskLossesMax: diskLossesMaxOf(whole),
     calmMs: CALM_MS,
     ringChanges: [

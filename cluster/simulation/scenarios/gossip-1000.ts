@@ -59,7 +59,10 @@ async function run(
   const hundred = await crowd(100, HUNDRED_DEATHS, "swim");
   const phi = await crowd(100, HUNDRED_DEATHS, "phi");
   const cold = await measureColdStart({
-    ...{ random: random.split("cold"), members: 100, detector: "swim", planted },
+    random: random.split("cold"),
+    members: 100,
+    detector: "swim",
+    planted,
   });
   const trace = new RunTrace();
   for (const { digest } of [thousand, hundred, phi, cold]) trace.addDigest(digest);
@@ -75,7 +78,10 @@ async function run(
     events: all.reduce((sum, { events }) => sum + events, 0),
     // Each crowd has a join and a change in addition to its deaths.
     operations: THOUSAND_DEATHS + 2 * HUNDRED_DEATHS + 3 * 2,
-    ...{ faultsByKind: {}, marks: {}, history: [], measures: { counts } },
+    faultsByKind: {},
+    marks: {},
+    history: [],
+    measures: { counts },
     verdicts: [judge(thousand, 1000), judge(hundred, 100), judgePhi(phi), judgeCold(cold)],
   };
 }

@@ -81,7 +81,9 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
     ringNodes,
     ...USUAL_CLUSTER,
     keyspace: createKeyspace({
-      ...{ name: "data", replicas, requestMemory: LONG_ABSENCE.requestMemory },
+      name: "data",
+      replicas,
+      requestMemory: LONG_ABSENCE.requestMemory,
       quorum: "sloppy",
     }),
     ask: {
@@ -94,10 +96,17 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
   };
   const { absences, faults } = drawAbsences(random.split("absences"), ids, virtualMs);
   const operations = drawOperations(random.split("operations"), {
-    ...{ untilMs: virtualMs + ASK_AFTER_MS, hasDeletes: true, hasScans: false, keys: KEYS },
+    untilMs: virtualMs + ASK_AFTER_MS,
+    hasDeletes: true,
+    hasScans: false,
+    keys: KEYS,
   });
   return {
-    ...{ nodes, chaosMs: virtualMs, faults, operations, absences },
+    nodes,
+    chaosMs: virtualMs,
+    faults,
+    operations,
+    absences,
     shape: { ...bare, ring: ringOfCluster(bare, random.split("ring")) },
     looksBeforeAudit: true,
   };

@@ -38,11 +38,15 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const memberships = drawMemberships(own, ids);
   const ringNodes = inOneCentre(ids);
   const keyspace = createKeyspace({
-    ...{ name: "data", replicas: { dc1: 3 }, conflicts: "linearizable" },
+    name: "data",
+    replicas: { dc1: 3 },
+    conflicts: "linearizable",
   });
   const founders = ringNodes.filter(({ id }) => memberships[0]!.includes(id));
   const bare = {
-    ...{ ...USUAL_CLUSTER, ringNodes: founders, keyspace },
+    ...USUAL_CLUSTER,
+    ringNodes: founders,
+    keyspace,
     // A linearizable keyspace accepts no consistency level.
     ask: { read: {}, write: {}, mode: READ_MODE },
     timeoutMs: 3000,
@@ -50,12 +54,10 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     valueBytes: 16 + own.nextBelow(200),
   };
   const faults = drawFaults(random.split("faults"), {
-    ...{
-      nodes: ids,
-      chaosMs: virtualMs,
-      kinds: [...USUAL_FAULTS, "blackout", "clock-jump"],
-      deadMax: 1,
-    },
+    nodes: ids,
+    chaosMs: virtualMs,
+    kinds: [...USUAL_FAULTS, "blackout", "clock-jump"],
+    deadMax: 1,
     everyMs: 800 + own.nextBelow(2000),
   });
   const lossAtMs = own.nextBelow(virtualMs);
@@ -63,7 +65,8 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const forMs = Math.min(300, virtualMs - lossAtMs);
   const loss: SimulatedFault = { kind: "disk-loss", node, atMs: lossAtMs, forMs };
   return {
-    ...{ nodes, chaosMs: virtualMs },
+    nodes,
+    chaosMs: virtualMs,
     faults: byTime([...faults, loss]),
     operations: byTimeAndSession([
       ...keptOperations(virtualMs),

@@ -99,7 +99,9 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       ringNodes,
       ...USUAL_CLUSTER,
       keyspace: createKeyspace({
-        ...{ name: "data", replicas: votersOf(ringNodes, n), conflicts: "linearizable" },
+        name: "data",
+        replicas: votersOf(ringNodes, n),
+        conflicts: "linearizable",
       }),
       // A linearizable keyspace accepts no consistency level.
       ask: { read: {}, write: {}, mode: READ_MODE },

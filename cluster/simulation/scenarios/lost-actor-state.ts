@@ -80,7 +80,10 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const ids = nodes.map(({ id }) => id);
   const chaosMs = STORIES_MS + virtualMs;
   const drawn = drawFaults(random.split("faults"), {
-    ...{ nodes: ids, chaosMs: virtualMs, kinds: [...USUAL_FAULTS, "clock-jump"], deadMax: NODES },
+    nodes: ids,
+    chaosMs: virtualMs,
+    kinds: [...USUAL_FAULTS, "clock-jump"],
+    deadMax: NODES,
     everyMs: 500 + own.nextBelow(2000),
   });
   const later = drawn.map((fault) => ({ ...fault, atMs: fault.atMs + STORIES_MS }));
@@ -90,7 +93,8 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const loss: SimulatedFault = { kind: "disk-loss", node, atMs: lossAtMs, forMs };
   const count = { count: QUORUM };
   return {
-    ...{ nodes, chaosMs },
+    nodes,
+    chaosMs,
     faults: byTime([...STORY_FAULTS, ...later, loss]),
     operations: [...STORY_OPERATIONS, ...drawOperations(random.split("operations"), chaosMs)],
     shape: {
@@ -99,10 +103,12 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       partitions: 8,
       keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES }, requestMemory: 64 }),
       ask: {
-        ...{ read: count, write: count },
+        read: count,
+        write: count,
         mode: READ_ONLY_MODE,
       },
-      ...{ timeoutMs: TIMEOUT_MS, attemptTimeoutMs: 100 },
+      timeoutMs: TIMEOUT_MS,
+      attemptTimeoutMs: 100,
       antiEntropy: { intervalMs: 2000, confirmMs: 200 },
     },
   };
@@ -141,8 +147,11 @@ export const lostActorState = clusterScenario({
     "w-one": "ack-after-one",
   },
   envelope: {
-    ...{ n: NODES, r: QUORUM, w: QUORUM },
-    ...{ diskLossesBetweenRepairs: 1, membershipChanges: 0 },
+    n: NODES,
+    r: QUORUM,
+    w: QUORUM,
+    diskLossesBetweenRepairs: 1,
+    membershipChanges: 0,
   },
   repairMs: REPAIR_MS,
   draw,

@@ -65,7 +65,9 @@ function shapeOf(
     ringNodes,
     ...USUAL_CLUSTER,
     keyspace: createKeyspace({
-      ...{ name: "data", replicas: { dc1: 3 }, conflicts },
+      name: "data",
+      replicas: { dc1: 3 },
+      conflicts,
       // High enough that a retry is always recognized.
       requestMemory: 64,
     }),

@@ -51,7 +51,10 @@ async function run(
   const { shape, nodes, faults, chaosMs } = plan as MemberPlan;
   const times = new DetectionTimes();
   const world: World = new World({
-    ...{ random, faults, planted, nodes: nodes.map(({ id }) => id) },
+    random,
+    faults,
+    planted,
+    nodes: nodes.map(({ id }) => id),
     boot: (runtime) => {
       const process = createProcess(runtime);
       truth.booted(runtime.nodeId, process);
@@ -75,7 +78,9 @@ async function run(
     const stranger = node === shape.stranger?.node ? shape.stranger.reason : undefined;
     return new MemberProcess(runtime, {
       cluster: stranger === "cluster" ? "there" : "here",
-      ...{ seeds: shape.seeds, profile: shape.profile, detector: shape.detector },
+      seeds: shape.seeds,
+      profile: shape.profile,
+      detector: shape.detector,
       aheadMs: stranger === "clock" ? AHEAD_MS : 0,
       onEvent: (event) => see(node, event),
       onStart: () => judges.views.started(node),
@@ -135,7 +140,8 @@ function figures(counts: Counts): Figures {
       return [
         detector,
         {
-          ...{ deaths: it.deaths!, foundByAll: it.found! },
+          deaths: it.deaths!,
+          foundByAll: it.found!,
           firstSuspectMs: it.suspectedMs! / found,
           firstDeadMs: it.firstDeadMs! / found,
           allDeadMs: it.allDeadMs! / found,

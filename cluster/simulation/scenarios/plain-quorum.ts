@@ -85,7 +85,9 @@ function shapeOf(ids: readonly string[]): SimulatedCluster {
     ...USUAL_CLUSTER,
     partitions: 8,
     keyspace: createKeyspace({
-      ...{ name: "data", replicas: { dc1: STORY_NODES }, requestMemory: 64 },
+      name: "data",
+      replicas: { dc1: STORY_NODES },
+      requestMemory: 64,
     }),
     ask: {
       read: { count: 2 },
@@ -111,8 +113,12 @@ function storyFaults(nodes: readonly string[], writer: number, reader: number): 
     { kind: "one-way", from: writing, to: n3, ...alone },
     { kind: "clog", from: writing, to: n1, atMs: 1000, forMs: CLOG_END_MS - 1000 },
     {
-      ...{ kind: "flaky", lossPercent: 100, duplicatePercent: 0, reorderPercent: 0 },
-      ...{ atMs: CLOG_END_MS - 5, forMs: DEAF_MS },
+      kind: "flaky",
+      lossPercent: 100,
+      duplicatePercent: 0,
+      reorderPercent: 0,
+      atMs: CLOG_END_MS - 5,
+      forMs: DEAF_MS,
     },
     { kind: "partition", group: [n3], ...first },
     { kind: "one-way", from: reading, to: n3, ...first },

@@ -20,26 +20,29 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const nodes = drawNodes(own, 3 + own.nextBelow(7));
   const ids = nodes.map(({ id }) => id);
   const faults = drawFaults(random.split("faults"), {
-    ...{
-      nodes: ids,
-      chaosMs: virtualMs,
-      kinds: [...USUAL_FAULTS, "blackout"],
-      deadMax: nodes.length,
-    },
+    nodes: ids,
+    chaosMs: virtualMs,
+    kinds: [...USUAL_FAULTS, "blackout"],
+    deadMax: nodes.length,
     everyMs: 300 + own.nextBelow(2000),
   });
   return {
-    ...{ nodes, chaosMs: virtualMs, faults },
+    nodes,
+    chaosMs: virtualMs,
+    faults,
     operations: drawOperations(random.split("operations"), virtualMs),
     shape: {
       ringNodes: inOneCentre(ids),
       ...USUAL_CLUSTER,
       keyspace: createKeyspace({
-        ...{ name: "data", replicas: { dc1: 3 }, conflicts: "linearizable" },
+        name: "data",
+        replicas: { dc1: 3 },
+        conflicts: "linearizable",
       }),
       // A linearizable keyspace accepts no consistency level.
       ask: { read: {}, write: {}, mode: READ_MODE },
-      ...{ timeoutMs: 3000, attemptTimeoutMs: 350 },
+      timeoutMs: 3000,
+      attemptTimeoutMs: 350,
       valueBytes: own.nextBelow(4) * 300,
     },
   };

@@ -65,11 +65,18 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   });
   const chaosMs = FIRST_MS + restarts * EVERY_MS;
   return {
-    ...{ nodes, faults, chaosMs, shape: shapeOf(nodes.map(({ id }) => id)), isCalm: true },
+    nodes,
+    faults,
+    chaosMs,
+    shape: shapeOf(nodes.map(({ id }) => id)),
+    isCalm: true,
     operations: drawReadsAndWrites(random.split("operations"), {
       sessions: [...Array(SESSIONS).keys()],
-      ...{ fromMs: START_MS, untilMs: chaosMs, keys: KEYS },
-      ...{ paceMinMs: PACE_MIN_MS, paceSpreadMs: PACE_SPREAD_MS },
+      fromMs: START_MS,
+      untilMs: chaosMs,
+      keys: KEYS,
+      paceMinMs: PACE_MIN_MS,
+      paceSpreadMs: PACE_SPREAD_MS,
     }),
     returns: faults.map(({ atMs, forMs, node }) => ({ atMs: atMs + forMs, nodes: [node] })),
   };
@@ -79,10 +86,13 @@ function shapeOf(ids: readonly string[]): SimulatedCluster {
   const level = { level: "QUORUM" } as const;
   return {
     ringNodes: inOneCentre(ids),
-    ...{ ...USUAL_CLUSTER, membership: quickProfile(0) },
+    ...USUAL_CLUSTER,
+    membership: quickProfile(0),
     keyspace: createKeyspace({ name: "data", replicas: { dc1: REPLICAS }, requestMemory: 64 }),
     ask: { read: level, write: level, mode: READ_MODE },
-    ...{ timeoutMs: TIMEOUT_MS, attemptTimeoutMs: ATTEMPT_MS, valueBytes: 200 },
+    timeoutMs: TIMEOUT_MS,
+    attemptTimeoutMs: ATTEMPT_MS,
+    valueBytes: 200,
     antiEntropy: { intervalMs: 10_000, confirmMs: 200 },
   };
 }
@@ -134,7 +144,8 @@ function countsOf({ history, catchUps, world, auditMs }: ClusterRun) {
   const answers = history.filter(({ type, time }) => type === "ok" && time < auditMs * 1e6);
   const gapsMs = answers.slice(1).map(({ time }, i) => (time - answers[i]!.time) / 1e6);
   return {
-    ...{ restarts: catchUps.length, ...countAnswered(history, () => true) },
+    restarts: catchUps.length,
+    ...countAnswered(history, () => true),
     answerMs: answerTimes(history, () => true),
     longestGapMs: timeCounts([Math.max(...gapsMs)]),
     hints: countHints(world.nodeEvents),

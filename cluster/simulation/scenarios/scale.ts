@@ -78,13 +78,13 @@ function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): Clu
   const replicas = drawReplicas(own, ringNodes);
   const few = withoutSome(own, ringNodes, replicas);
   const bare: SimulatedCluster = {
-    ...{
-      ...USUAL_CLUSTER,
-      ringNodes: isOut ? few : ringNodes,
-      partitions: 16 + 16 * own.nextBelow(2),
-    },
+    ...USUAL_CLUSTER,
+    ringNodes: isOut ? few : ringNodes,
+    partitions: 16 + 16 * own.nextBelow(2),
     keyspace: createKeyspace({
-      ...{ name: "data", replicas, requestMemory: 64 },
+      name: "data",
+      replicas,
+      requestMemory: 64,
       conflicts: own.nextBelow(4) === 0 ? "lww" : "dvv",
       quorum: own.nextBelow(5) === 0 ? "sloppy" : "strict",
     }),
@@ -93,13 +93,18 @@ function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): Clu
     antiEntropy: { intervalMs: own.nextBelow(3) === 0 ? 3000 : SELDOM_MS, confirmMs: 200 },
   };
   const drawn = drawFaults(random.split("faults"), {
-    ...{ nodes: nodes.map(({ id }) => id), chaosMs: virtualMs, kinds: KINDS },
-    ...{ deadMax: 1 + own.nextBelow(3), everyMs: 400 + own.nextBelow(1000) },
+    nodes: nodes.map(({ id }) => id),
+    chaosMs: virtualMs,
+    kinds: KINDS,
+    deadMax: 1 + own.nextBelow(3),
+    everyMs: 400 + own.nextBelow(1000),
   });
   const faults = bare.keyspace.conflicts === "lww" ? withNearClocks(drawn) : drawn;
   const operations = drawOperations(random.split("operations"), {
     // A scan would also return keys of other periods.
-    ...{ untilMs: virtualMs + ASK_AFTER_MS, hasDeletes: true, hasScans: false },
+    untilMs: virtualMs + ASK_AFTER_MS,
+    hasDeletes: true,
+    hasScans: false,
   }).map((operation, i) => {
     const spell = Math.floor(operation.atMs / AT_WORK_MS);
     const isLate = operation.f === "get" && i % 2 === 0 && spell > 0;
@@ -114,7 +119,10 @@ function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): Clu
   const lists = new PreferenceLists(ring, replicas);
   const trials = ringChanges.flatMap(({ atMs }) => drawTrial(own, atMs, virtualMs, lists));
   return {
-    ...{ nodes, chaosMs: virtualMs, operations, ringChanges },
+    nodes,
+    chaosMs: virtualMs,
+    operations,
+    ringChanges,
     faults: byTime([...faults, ...trials]),
     shape: { ...bare, ringNodes, ring },
   };
@@ -182,7 +190,8 @@ function drawAsk(random: RandomStream, replicas: ReplicationRule): AskMode {
   const write = random.nextBelow(2) === 0 ? 1 : 1 + random.nextBelow(n);
   const read = random.nextBelow(4) === 0 ? 1 : n - write + 1;
   return {
-    ...{ read: { count: read }, write: { count: write } },
+    read: { count: read },
+    write: { count: write },
     mode: {
       fanOut: random.nextBelow(2) === 0 ? "all" : "r",
       digests: random.nextBelow(2) === 0,
@@ -247,7 +256,9 @@ function figures(counts: Counts): Figures {
     ...others
   } = counts as Readonly<Record<string, number>>;
   return {
-    ...{ ...others, movedShare: moved, idealShare: ideal },
+    ...others,
+    movedShare: moved,
+    idealShare: ideal,
     movedAgainstIdeal: share(moved, ideal),
     secondsToSettle: share(secondsToSettle, settled),
   };

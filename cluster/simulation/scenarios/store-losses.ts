@@ -110,7 +110,8 @@ function drawOf(loss: Loss) {
       attemptTimeoutMs: 400,
       valueBytes: 500,
       antiEntropy: {
-        ...{ intervalMs: 5000 + own.nextBelow(10_000), confirmMs: 200 },
+        intervalMs: 5000 + own.nextBelow(10_000),
+        confirmMs: 200,
         scrub: { bytesPerSecond: 1e6, restMs: 2000 },
       },
     };
@@ -118,7 +119,9 @@ function drawOf(loss: Loss) {
     const lists = new PreferenceLists(ring, bare.keyspace.replicas);
     const isEverywhere = loss === "corruption" && own.nextBelow(3) === 0;
     const operations = drawOperations(random.split("operations"), {
-      ...{ untilMs: virtualMs + ASK_AFTER_MS, hasDeletes: true, hasScans: true },
+      untilMs: virtualMs + ASK_AFTER_MS,
+      hasDeletes: true,
+      hasScans: true,
       ...(isEverywhere ? { keys: WIDE.keys } : {}),
     });
     const holders = operations.map(({ key }) => lists.of(positionOf(Buffer.from(key))).nodes);
@@ -134,10 +137,15 @@ function drawOf(loss: Loss) {
       own.nextBelow(2) === 0
         ? drawChaos(random.split("faults"), loss, ids, virtualMs)
         : drawLossStories(random.split("stories"), {
-            ...{ nodes: ids, holders, copies: write, ...times, lose: LOSE[loss] },
+            nodes: ids,
+            holders,
+            copies: write,
+            ...times,
+            lose: LOSE[loss],
           });
     return {
-      ...{ ...plan, copies: write },
+      ...plan,
+      copies: write,
       faults: byTime(faults),
       operations,
       shape: { ...bare, ring },
@@ -254,15 +262,16 @@ function drawDamageEverywhere(
 function countsOf({ world }: ClusterRun): Counts {
   const counts = {
     losses: (world.counts.byKind()["disk-loss"] ?? 0) + (world.counts.byKind().corruption ?? 0),
-    ...{
-      damageFound: 0,
-      scrubFindings: 0,
-      storesSetAside: 0,
-      keysSalvaged: 0,
-      rebuilds: 0,
-      uncertain: 0,
-    },
-    ...{ keysTaken: 0, bytesTaken: 0, readsRefused: 0, msUntilWhole: 0 },
+    damageFound: 0,
+    scrubFindings: 0,
+    storesSetAside: 0,
+    keysSalvaged: 0,
+    rebuilds: 0,
+    uncertain: 0,
+    keysTaken: 0,
+    bytesTaken: 0,
+    readsRefused: 0,
+    msUntilWhole: 0,
   };
   /** The time since which each node is incomplete. */
   const lacking = new Map<NodeId, number>();

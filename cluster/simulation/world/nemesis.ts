@@ -135,7 +135,10 @@ function drawFault(
       return { kind, atMs, forMs, factor: 2 + random.nextBelow(500) };
     case "kill-in-write":
       return {
-        ...{ kind, atMs, forMs, node },
+        kind,
+        atMs,
+        forMs,
+        node,
         changes: 1 + random.nextBelow(6),
         writtenPercent: random.nextBelow(100),
       };

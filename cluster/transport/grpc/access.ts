@@ -474,12 +474,19 @@ const PEER = "/ringbench.v1.Peer/";
 
 /** The role that each method needs. Everybody may call other services. */
 const ROLE_OF: Readonly<Record<string, Role>> = {
-  ...{ "KeyValue/Get": "read", "KeyValue/Scan": "read" },
-  ...{ "KeyValue/Put": "write", "KeyValue/Delete": "write", "KeyValue/CompareAndSet": "write" },
-  ...{ "KeyValue/Batch": "write", "KeyValue/Session": "write" },
-  ...{ "Admin/Status": "read", "Admin/Ring": "read" },
-  ...{ "Admin/Change": "admin", "Admin/Repair": "admin" },
-  ...{ "Admin/Snapshot": "admin", "Admin/Drain": "admin" },
+  "KeyValue/Get": "read",
+  "KeyValue/Scan": "read",
+  "KeyValue/Put": "write",
+  "KeyValue/Delete": "write",
+  "KeyValue/CompareAndSet": "write",
+  "KeyValue/Batch": "write",
+  "KeyValue/Session": "write",
+  "Admin/Status": "read",
+  "Admin/Ring": "read",
+  "Admin/Change": "admin",
+  "Admin/Repair": "admin",
+  "Admin/Snapshot": "admin",
+  "Admin/Drain": "admin",
 };
 
 interface GuardParts {

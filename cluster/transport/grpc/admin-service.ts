@@ -108,7 +108,13 @@ export async function statusOfNode(
   const { openRequests, hints, storedBytes, lacking } = node.stats();
   const others = node.ownership.ring.nodes.map(({ id }) => id).filter((id) => id !== nodeId);
   return {
-    ...{ cluster, node: nodeId, epoch, step, openRequests, storedBytes, lacking },
+    cluster,
+    node: nodeId,
+    epoch,
+    step,
+    openRequests,
+    storedBytes,
+    lacking,
     members: node.ownership.ring.nodes.map(({ id, dc, rack, capacity }) => {
       const isUp = id === nodeId || node.liveness.isUp(id);
       return { id, address: byId.get(id) ?? "", dataCentre: dc, rack, capacity, isUp };
@@ -135,7 +141,10 @@ async function change(node: ClusterNode, request: ChangeProto): Promise<ChangeRe
 function requestOf(request: ChangeProto): ChangeRequest {
   const { join, leave, replace, weights, gone, force } = request;
   return {
-    ...{ leave, weights, gone, force },
+    leave,
+    weights,
+    gone,
+    force,
     join: join.map(({ id, dataCentre, rack, capacity }) => {
       return { id, dc: dataCentre, rack: rack || id, capacity: capacity || 1 };
     }),

@@ -119,7 +119,8 @@ function decodeWelcome(text: string): Welcome {
   try {
     const { ownership, keyspaces, isReadOnly } = JSON.parse(text);
     return {
-      ...{ ownership: decodeOwnership(ownership), isReadOnly },
+      ownership: decodeOwnership(ownership),
+      isReadOnly,
       keyspaces: keyspaces.map(createKeyspace),
     };
   } catch (error) {

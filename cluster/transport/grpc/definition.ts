@@ -102,8 +102,10 @@ function asItIs(frame: Buffer): Buffer {
 function withBytes(method: FrameMethod): MethodDefinition<Buffer, Buffer> {
   return {
     ...method,
-    ...{ requestSerialize: asItIs, requestDeserialize: asItIs },
-    ...{ responseSerialize: asItIs, responseDeserialize: asItIs },
+    requestSerialize: asItIs,
+    requestDeserialize: asItIs,
+    responseSerialize: asItIs,
+    responseDeserialize: asItIs,
   };
 }
 

@@ -221,8 +221,11 @@ export class KeyValueService {
 
   async #get(request: GetRequest, timeoutMs: number): Promise<GetResponse> {
     const { values, context, answeredBy } = await this.#ask<AnswerMessage>({
-      ...{ ...this.#asked(request.keyspace, timeoutMs), kind: Kind.get, mode: READ_MODE },
-      ...{ key: plain(request.key), consistency: consistencyOf(request.consistency) },
+      ...this.#asked(request.keyspace, timeoutMs),
+      kind: Kind.get,
+      mode: READ_MODE,
+      key: plain(request.key),
+      consistency: consistencyOf(request.consistency),
     });
     const seen = context ?? (this.#keepsSiblings(request.keyspace) ? NOTHING_SEEN : undefined);
     return { values, context: seen, answeredBy: protoOf(answeredBy) };
@@ -258,7 +261,13 @@ export class KeyValueService {
   ): Promise<WriteResponse> {
     const asked = this.#asked(keyspace, timeoutMs);
     const { answeredBy } = await this.#write((id, order) => ({
-      ...{ ...asked, kind: Kind.put, key: plain(key), value, id, ...order, wantsValues: false },
+      ...asked,
+      kind: Kind.put,
+      key: plain(key),
+      value,
+      id,
+      ...order,
+      wantsValues: false,
       context: context.length === 0 ? undefined : plain(context),
       consistency: consistencyOf(consistency),
     }));
@@ -271,8 +280,13 @@ export class KeyValueService {
   ): Promise<CompareAndSetResponse> {
     const asked = this.#asked(keyspace, timeoutMs);
     const { isSwapped, values, answeredBy } = await this.#write((id, order) => ({
-      ...{ ...asked, kind: Kind.compareAndSet, key: plain(key), id, ...order },
-      ...{ expected: expected && plain(expected), value: value && plain(value) },
+      ...asked,
+      kind: Kind.compareAndSet,
+      key: plain(key),
+      id,
+      ...order,
+      expected: expected && plain(expected),
+      value: value && plain(value),
     }));
     const found = isSwapped ? undefined : values[0];
     return { isSwapped, found, answeredBy: protoOf(answeredBy) };
@@ -281,8 +295,12 @@ export class KeyValueService {
   async #scan(request: ScanRequest, timeoutMs: number): Promise<ScanResponse> {
     const { keyspace, from, to, limit, consistency } = request;
     const { entries, next, answeredBy } = await this.#ask<ManyAnswerMessage>({
-      ...{ ...this.#asked(keyspace, timeoutMs), kind: Kind.scan, limit: limit || PAGE_KEYS },
-      ...{ from: plain(from), to: to && plain(to), consistency: consistencyOf(consistency) },
+      ...this.#asked(keyspace, timeoutMs),
+      kind: Kind.scan,
+      limit: limit || PAGE_KEYS,
+      from: plain(from),
+      to: to && plain(to),
+      consistency: consistencyOf(consistency),
     });
     return { entries, next, answeredBy: protoOf(answeredBy) };
   }

@@ -178,7 +178,16 @@ const KEYS: Uint8Array[][] = [];
 const NO_FILE = new MemoryDisk().mount().openSync("/none", "create");
 const NO_CACHE = new BlockCache(0);
 const NO_FACTS = {
-  ...{ indexOffset: 0, indexLength: 0, filterOffset: 0, blockCount: 0 },
-  ...{ filterLength: 0, filterProbes: 0, filterKind: 0 },
-  ...{ keyBytes: 0, valueBytes: 0, baseSequence: 0, minSequence: 0, valueUses: [] },
+  indexOffset: 0,
+  indexLength: 0,
+  filterOffset: 0,
+  blockCount: 0,
+  filterLength: 0,
+  filterProbes: 0,
+  filterKind: 0,
+  keyBytes: 0,
+  valueBytes: 0,
+  baseSequence: 0,
+  minSequence: 0,
+  valueUses: [],
 };

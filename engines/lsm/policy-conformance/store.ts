@@ -27,7 +27,9 @@ const OPERATIONS_MAX = 2000;
 
 /** Levels of a few small tables, so that a short run fills several. */
 const SMALL: EngineOptions["settings"] = {
-  ...{ memtableBytes: 64 * KIB, tableBytes: 16 * KIB, levelBaseBytes: 128 * KIB },
+  memtableBytes: 64 * KIB,
+  tableBytes: 16 * KIB,
+  levelBaseBytes: 128 * KIB,
   compress: false,
 };
 
@@ -48,13 +50,18 @@ export async function surviveCrashes(
   const open = () =>
     lsmModule.open(
       completeOptions({
-        ...{ dir: "/store", fileSystem: disk.mount(), durability: "sync", background: "inline" },
-        ...{ cacheBytes: CACHE_BYTES, settings },
+        dir: "/store",
+        fileSystem: disk.mount(),
+        durability: "sync",
+        background: "inline",
+        cacheBytes: CACHE_BYTES,
+        settings,
       }),
     );
   const writes = new Writes(random);
   const { memtableBytes, spacePercentMax } = completeLsmSettings({
-    ...{ cacheBytes: CACHE_BYTES, settings },
+    cacheBytes: CACHE_BYTES,
+    settings,
   });
   const verdict = new Verdict(policy.runs, { policy, memtableBytes, spacePercentMax });
   for (let life = 0; ; life++) {

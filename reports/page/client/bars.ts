@@ -138,7 +138,10 @@ export function heatOptions(live: Live, theme: ChartTheme): ChartOptions<"line">
     maintainAspectRatio: false,
     scales: {
       x: axis(theme, "seconds since the start of the row", {
-        ...{ type: "linear", min: 0, max: edges[edges.length - 1], ticks },
+        type: "linear",
+        min: 0,
+        max: edges[edges.length - 1],
+        ticks,
       }),
       y: axis(theme, "latency", {
         type: "logarithmic",

@@ -66,12 +66,14 @@ export function laneDataset(
   theme: ChartTheme,
   lane: Lane,
   index: number,
-): ChartDataset<"line", Point[]> {
+): ChartDataset<"line", Point[]> & { lane: Lane } {
   const data: Point[] = [];
   for (let i = 0; i < lane.marks.length; i += 5) data.push({ x: lane.marks[i]!, y: index });
   const colour = laneColour(theme, lane.kind);
   return {
-    ...{ label: lane.label, lane, data },
+    label: lane.label,
+    lane,
+    data,
     yAxisID: "lanes",
     showLine: false,
     borderColor: colour,

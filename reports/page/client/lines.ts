@@ -189,7 +189,9 @@ function sweptAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
     min: isLog ? first / room : first - room,
     max: isLog ? last * room : last + room,
     ticks: {
-      ...{ color: theme.muted, maxRotation: 0, autoSkipPadding: 10 },
+      color: theme.muted,
+      maxRotation: 0,
+      autoSkipPadding: 10,
       callback: (value) => texts[ticks.indexOf(Number(value))] ?? "",
     },
     afterBuildTicks: (scale: Scale) => {

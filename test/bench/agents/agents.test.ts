@@ -84,8 +84,13 @@ test("agents and cores can read what runs with counted stale reads have left", a
 
 const PARTS = {
   clients: 4,
-  ...{ warmupOperations: 0, latency: true, notFoundFails: false, phase: "run" },
-  ...{ offer: { kind: "closed" }, clock: systemClock, timer: systemTimer },
+  warmupOperations: 0,
+  latency: true,
+  notFoundFails: false,
+  phase: "run",
+  offer: { kind: "closed" },
+  clock: systemClock,
+  timer: systemTimer,
 } as const;
 
 function loadOf(options: { readonly seconds: number; readonly signal: AbortSignal }) {
@@ -94,14 +99,22 @@ function loadOf(options: { readonly seconds: number; readonly signal: AbortSigna
   const shared: SharedWorkload = { name: "workloadc", options: sizes };
   const one = { [CENTRE]: 1 };
   const cluster: ClusterPlace["cluster"] = {
-    ...{ nodes: one, replicas: one, conflicts: "dvv", sloppy: false, wanMs: 0 },
-    ...{ read: { count: 1 }, write: { count: 1 }, fanOut: "all", repair: "off" },
+    nodes: one,
+    replicas: one,
+    conflicts: "dvv",
+    sloppy: false,
+    wanMs: 0,
+    read: { count: 1 },
+    write: { count: 1 },
+    fanOut: "all",
+    repair: "off",
   };
   // Agents connect to the cluster, and make the workload, by themselves.
   const elsewhere = { engine: undefined, workload: undefined } as never;
   return {
     options: { ...(elsewhere as object), ...PARTS, operations: 0, maxSeconds: seconds, signal },
-    ...{ shared, place: { addresses: [node], cluster } },
+    shared,
+    place: { addresses: [node], cluster },
   } as const;
 }
 

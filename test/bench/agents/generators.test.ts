@@ -77,8 +77,14 @@ function outcomeOf(histogram: Histogram): { readonly outcome: Omit<RunOutcome, "
   const interval = { startMs: 0, durationMs: 1000, warmup: false, operations, errors: 0 };
   return {
     outcome: {
-      ...{ elapsedNs: 1e9, operations, errors: 0, errorSamples: [], partial: false, notes: [] },
-      ...{ latencyNs: histogram.summary(), warmup: { operations: 0, ms: 0 } },
+      elapsedNs: 1e9,
+      operations,
+      errors: 0,
+      errorSamples: [],
+      partial: false,
+      notes: [],
+      latencyNs: histogram.summary(),
+      warmup: { operations: 0, ms: 0 },
       perOperation: [{ ...read, service: histogram.summary(), serviceHistogram }],
       intervals: [
         { ...interval, latencies: serviceHistogram, serviceHistograms: { READ: serviceHistogram } },
@@ -111,7 +117,8 @@ test.each([
   const merged = mergeGenerators(
     recordings.map(({ latencies, ...recording }) => ({
       outcome: { ...recording, loop: { kind: "closed", clients: 1 }, partial: false, notes: [] },
-      ...{ latencies: encodeBase64(latencies!), ...BUSY },
+      latencies: encodeBase64(latencies!),
+      ...BUSY,
     })),
     { clients: 2, operations: 400 },
   );
@@ -160,8 +167,13 @@ test("a run that was interrupted before it began ends on all threads", async () 
     const stopped = await generators.run(
       {
         ...({ engine, workload: makeWorkload(shared), phase: "run", clients: 2 } as const),
-        ...{ offer: { kind: "closed" }, operations, warmupOperations: 0, latency: false },
-        ...{ notFoundFails: false, clock: systemClock, timer: systemTimer },
+        offer: { kind: "closed" },
+        operations,
+        warmupOperations: 0,
+        latency: false,
+        notFoundFails: false,
+        clock: systemClock,
+        timer: systemTimer,
         signal: AbortSignal.abort(),
       },
       shared,

@@ -67,9 +67,14 @@ test("ycsb and experiments keep to it too", async () => {
 
 test("the settings of nodes that are processes say it", async () => {
   const shape = {
-    ...{ cluster: "budget", engine: "memory", cacheBytes: BUDGET, nodes: { dc1: 1 } },
+    cluster: "budget",
+    engine: "memory",
+    cacheBytes: BUDGET,
+    nodes: { dc1: 1 },
     keyspaces: [{ name: "data", replicas: { dc1: 1 } }],
-    ...{ replicaCalls: "stream" as const, port: 7501, delayMs: 0 },
+    replicaCalls: "stream" as const,
+    port: 7501,
+    delayMs: 0,
   };
   const settingsOf = async (name: string, engineSettings = {}) => {
     await layOut(path.join(dir, name), { ...shape, engineSettings });

@@ -9,7 +9,8 @@ function setUp() {
   const lines: string[] = [];
   const exits: number[] = [];
   const interrupt = new Interrupt({
-    ...{ clock, source },
+    clock,
+    source,
     warn: (line) => lines.push(line),
     exit: (code) => exits.push(code),
   });

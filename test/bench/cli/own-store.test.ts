@@ -44,7 +44,8 @@ test("an experiment measures and judges it, and leaves nothing", () => {
   expect(ran).toMatchObject({ exit: 0 });
   const { rows } = parseResult(fs.readFileSync(path.join(dir, "out", "result.json"), "utf8"));
   expect(rows[0]).toMatchObject({
-    ...{ engine: "files", errors: 0 },
+    engine: "files",
+    errors: 0,
     staleness: { promise: "linearizable", linearizable: { verdict: true, keys: 20 } },
   });
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);

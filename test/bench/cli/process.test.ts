@@ -203,7 +203,9 @@ test("output that cannot be written is one line and exit 70", async () => {
     for (const argv of [["--help"], ["sim", "--schema"], ["hlog", "--help"]]) {
       const stdio = ["ignore", full, "pipe"] as const;
       const { status, stderr } = spawnSync(process.execPath, [MAIN, ...argv], {
-        ...{ cwd: dir, stdio: [...stdio], encoding: "utf8" },
+        cwd: dir,
+        stdio: [...stdio],
+        encoding: "utf8",
       });
       expect({ argv, status }).toEqual({ argv, status: 70 });
       expect(stderr).toMatch(/^ringbench: standard output cannot be written: ENOSPC.*\n$/);
@@ -217,7 +219,8 @@ test("an old Node is told so in one line, before anything is loaded", () => {
   const old = 'Object.defineProperty(process, "versions", { value: { node: "18.19.1" } })';
   const preload = `data:text/javascript,${encodeURIComponent(old)}`;
   const { status, stderr } = spawnSync(process.execPath, ["--import", preload, MAIN, "--help"], {
-    ...{ cwd: dir, encoding: "utf8" },
+    cwd: dir,
+    encoding: "utf8",
   });
   expect(status).toBe(70);
   expect(stderr).toBe(
@@ -271,7 +274,8 @@ describe("histories", () => {
     });
     const exit = await new Promise((resolve) => child.on("close", resolve));
     expect({ exit, err: err.includes("1 of 2 files are not judged") }).toEqual({
-      ...{ exit: 130, err: true },
+      exit: 130,
+      err: true,
     });
     expect(out).toMatch(/quick\.jsonl: linearizable/);
     expect(out).not.toContain("slow.jsonl");

@@ -129,7 +129,11 @@ describe("latencies", () => {
 
   test("of several histograms together", () => {
     const part = (count: number, from: number, to: number) => ({
-      ...{ what: "op", count, average: to, min: from, max: to },
+      what: "op",
+      count,
+      average: to,
+      min: from,
+      max: to,
       buckets: [{ from, to, count }],
     });
     const latency = nativeLatency([part(50, 1, 2), part(50, 1, 2), part(100, 10, 15)])!;
@@ -148,7 +152,10 @@ describe("ticks", () => {
     const ticks = new DbBenchTicks(1, 1000);
     expect(ticks.line("... finished 100 ops")).toBeUndefined();
     expect(ticks.line(tick(0, 300, 300, 1, 1))).toEqual({
-      ...{ finished: 300, total: 1000, elapsedNs: 1e9, opsPerSec: 300 },
+      finished: 300,
+      total: 1000,
+      elapsedNs: 1e9,
+      opsPerSec: 300,
     });
     expect(ticks.line(tick(0, 400, 700, 2, 3))).toMatchObject({ finished: 700, opsPerSec: 200 });
     const rest = { warmup: false, errors: 0 };

@@ -2,8 +2,12 @@ import { expect, test } from "vitest";
 import { planDbBench } from "../../../bench/db-bench/plan.ts";
 
 const WORKLOAD = {
-  ...{ name: "fillsync", records: 50_000, operations: 50_000, valueBytes: 100 },
-  ...{ warmupOperations: 0, properties: {} },
+  name: "fillsync",
+  records: 50_000,
+  operations: 50_000,
+  valueBytes: 100,
+  warmupOperations: 0,
+  properties: {},
 };
 const SETTINGS = {
   benchmarks: ["fillsync", "fillbatch", "fillrandom", "readrandom", "readseq", "deleterandom"],
@@ -37,9 +41,17 @@ test("what has the same flags runs in one process, and fillsync in its own", () 
   for (const { flags } of [synced!, rest!]) {
     expect(flags.get("use_existing_db")).toBe("0");
     expect(Object.fromEntries(flags)).toMatchObject({
-      ...{ db: "/data", key_size: "16", value_size: "100", num: "50000", threads: "1" },
-      ...{ compression_type: "lz4", compression_ratio: "0.5", bloom_bits: "10" },
-      ...{ cache_size: "33554432", histogram: "1", seek_nexts: "1" },
+      db: "/data",
+      key_size: "16",
+      value_size: "100",
+      num: "50000",
+      threads: "1",
+      compression_type: "lz4",
+      compression_ratio: "0.5",
+      bloom_bits: "10",
+      cache_size: "33554432",
+      histogram: "1",
+      seek_nexts: "1",
     });
     expect(flags.has("sync")).toBe(false);
     expect(flags.has("disable_wal")).toBe(false);
@@ -49,7 +61,10 @@ test("what has the same flags runs in one process, and fillsync in its own", () 
 test("mixgraph has its own flags", () => {
   const [{ flags }] = plan({ benchmarks: ["mixgraph"] }) as [ReturnType<typeof plan>[number]];
   expect(Object.fromEntries(flags)).toMatchObject({
-    ...{ keyrange_num: "30", mix_get_ratio: "0.83", mix_put_ratio: "0.14", mix_seek_ratio: "0.03" },
+    keyrange_num: "30",
+    mix_get_ratio: "0.83",
+    mix_put_ratio: "0.14",
+    mix_seek_ratio: "0.03",
   });
   expect(plan()[0]!.flags.has("keyrange_num")).toBe(false);
 });

@@ -48,7 +48,9 @@ test("its rows stand beside the engines', with its settings and what it returned
     ...["fillrandom", "readafterwrites", "readrandom"],
   ]);
   expect(own[2]).toMatchObject({
-    ...{ engineVersion: "1.2-beta", operations: 20_000, opsPerSec: 500_000 },
+    engineVersion: "1.2-beta",
+    operations: 20_000,
+    opsPerSec: 500_000,
     stats: { userBytesRead: Math.round(0.4 * 2 ** 20) },
   });
   expect(own[2]!.perOperation[0]!.returns).toEqual({ OK: 12_640, NOT_FOUND: 7360 });

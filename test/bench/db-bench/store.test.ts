@@ -79,7 +79,9 @@ describe("a program that stands for db_bench", () => {
     const [read] = result.rows.at(-1)!.perOperation;
     expect(read).toMatchObject({ operation: "READ", returns: { OK: 620, NOT_FOUND: 380 } });
     expect(result.rows.at(-1)!.latencyBuckets![0]!.buckets[0]).toEqual({
-      ...{ fromNs: 0, toNs: 1000, count: 200 },
+      fromNs: 0,
+      toNs: 1000,
+      count: 200,
     });
     expect(result.environment.warnings.join()).toContain("Assertions are enabled");
     expect(fake.calls()).toHaveLength(2);

@@ -35,11 +35,16 @@ function changedEngine(name: string, from: string, to: string): string {
 const HANG = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)";
 
 const OPTIONS = {
-  ...{ durability: "os", seed: 1, secondsEach: 1e6, dir: root, clock: systemClock },
+  durability: "os",
+  seed: 1,
+  secondsEach: 1e6,
+  dir: root,
+  clock: systemClock,
   // However slow this machine is: these engines answer.
   limits: { ...LIMITS, startMs: 600_000, hangMs: 600_000 },
   signal: new AbortController().signal,
-  ...{ commandOf: (_engine, _fault, n) => `${n}`, onRow: () => {} },
+  commandOf: (_engine, _fault, n) => `${n}`,
+  onRow: () => {},
 } as const satisfies Partial<FaultSuiteOptions>;
 
 async function named(specifier: string): Promise<TriedEngine> {
@@ -98,7 +103,8 @@ describe("an engine that is lost with a store that it did not make", () => {
   test("some deaths are enough", async () => {
     const failuresMax = isNightly ? LIMITS.failuresMax : 3;
     const [row] = await hurtFile(lostEngine("dying", "process.exit(7)"), {
-      ...{ faults: ["cut file"], limits: { ...OPTIONS.limits, failuresMax } },
+      faults: ["cut file"],
+      limits: { ...OPTIONS.limits, failuresMax },
     });
     expect(row).toMatchObject({ cases: failuresMax, hang: 0, crash: failuresMax });
     expect(row!.note).toBe(`the rest was left out after ${failuresMax} deaths and hangs`);
@@ -109,7 +115,9 @@ describe("an engine that is lost with a store that it did not make", () => {
 test("what the first faults have used up is not there for the others", async () => {
   let isOver = false;
   const [first, second] = await hurtEngine(await named("lsm"), {
-    ...{ ...OPTIONS, faults: ["changed byte", "cut file"], casesMax: 5 },
+    ...OPTIONS,
+    faults: ["changed byte", "cut file"],
+    casesMax: 5,
     clock: { now: () => (isOver ? 1e30 : 0) },
     onRow: () => {
       isOver = true;

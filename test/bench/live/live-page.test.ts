@@ -35,7 +35,9 @@ test("it says what runs, how far it is, and what is done", async () => {
   const url = await opened();
   const said = (await (await fetch(`${url}state.json`)).json()) as Record<string, unknown[]>;
   expect(said).toMatchObject({
-    ...{ title: "quorums", runs: 3, ended: 1 },
+    title: "quorums",
+    runs: 3,
+    ended: 1,
     current: [{ label: "memory x3 r2 w2", finished: 500, total: 2000, rates: [480] }],
     rows: [{ engine: ROW.engine, opsPerSec: ROW.opsPerSec }],
   });

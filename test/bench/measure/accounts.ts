@@ -8,7 +8,9 @@ export class FakeAccounts implements ProcessAccounts {
   memory = { anon: 0, file: 0, shmem: 0 };
   /** `passed` went through write calls; the default is what was written. */
   device: { read: number; written: number; cancelled: number; passed?: number } = {
-    ...{ read: 0, written: 0, cancelled: 0 },
+    read: 0,
+    written: 0,
+    cancelled: 0,
   };
   /** Paths that this system does not have. */
   readonly absent: string[] = [];

@@ -14,8 +14,11 @@ import { Random } from "../../../workloads/random.ts";
 import { normal } from "../methods/gate/noise.ts";
 
 const OTAVA: ChangePointSettings = {
-  ...{ windowLength: 50, maxP: 0.001, minMagnitude: 0 },
-  ...{ minSegment: 1, likeOtava: true },
+  windowLength: 50,
+  maxP: 0.001,
+  minMagnitude: 0,
+  minSegment: 1,
+  likeOtava: true,
 };
 const OURS: ChangePointSettings = { ...OTAVA, minMagnitude: 0.05, minSegment: 3, likeOtava: false };
 

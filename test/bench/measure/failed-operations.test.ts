@@ -20,7 +20,10 @@ const SEED = 11;
 const ANSWER_NS = 50_000;
 const CLOSED: Offer = { kind: "closed" };
 const OPEN: Offer = {
-  ...{ kind: "open", arrivals: "constant", ratePerSec: 1000, schedule: "shared" },
+  kind: "open",
+  arrivals: "constant",
+  ratePerSec: 1000,
+  schedule: "shared",
 };
 
 /** Refuses a share of the reads after `failNs`; others take ANSWER_NS, and a third find nothing. */
@@ -43,9 +46,18 @@ async function measured(given: { offer: Offer; failing: number; failNs: number }
   const workload = new CoreWorkload(resolveProperties([], [...sizes, ...reads]), { name: "reads" });
   const progress: Progress[] = [];
   const options: RunOptions = {
-    ...{ engine: map.asEngine(), workload, phase: "load", offer: CLOSED, clients: 1 },
-    ...{ operations: 6000, warmupOperations: 0, latency: true, notFoundFails: true },
-    ...{ clock: time, timer: time, signal: new AbortController().signal },
+    engine: map.asEngine(),
+    workload,
+    phase: "load",
+    offer: CLOSED,
+    clients: 1,
+    operations: 6000,
+    warmupOperations: 0,
+    latency: true,
+    notFoundFails: true,
+    clock: time,
+    timer: time,
+    signal: new AbortController().signal,
     onProgress: (each) => progress.push(each),
   };
   await time.runUntil(runPhase(options));

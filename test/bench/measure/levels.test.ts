@@ -6,7 +6,11 @@ function run(operations: readonly number[], diskBytes: readonly number[] = []) {
   const latencyNs = { mean: 1, p50: 1, p95: 1, p99: 1, p999: 1, max: 1 };
   return {
     intervals: operations.map((count, i) => ({
-      ...{ startMs: 1000 * i, durationMs: 1000, warmup: false, errors: 0, latencyNs },
+      startMs: 1000 * i,
+      durationMs: 1000,
+      warmup: false,
+      errors: 0,
+      latencyNs,
       operations: count,
     })),
     samples: diskBytes.map((bytes, i) => ({ atMs: 1000 * i, stats: { diskBytes: bytes } })),

@@ -26,12 +26,10 @@ function noted(time: VirtualTime, waits: boolean) {
   };
   const value = new Uint8Array(10);
   const engine = {
-    ...{
-      supports: { persistent: true },
-      stats: () => ({}),
-      get: () => answer(value),
-      put: () => answer(undefined),
-    },
+    supports: { persistent: true },
+    stats: () => ({}),
+    get: () => answer(value),
+    put: () => answer(undefined),
     batch: (_: Batch) => answer(undefined),
   };
   return { state, engine: engine as unknown as Engine };
@@ -44,8 +42,13 @@ type Start = (
 const options = { records: 100, operations: 4000, valueBytes: 10, seed: 1, clients: 8 };
 const phase: Omit<RunOptions, "engine" | "clock" | "timer" | "signal"> = {
   workload: workloadNamed("workloadc", { ...options, properties: {} }),
-  ...{ phase: "run", offer: { kind: "closed" }, clients: 8, operations: 4000 },
-  ...{ warmupOperations: 0, latency: true, notFoundFails: false },
+  phase: "run",
+  offer: { kind: "closed" },
+  clients: 8,
+  operations: 4000,
+  warmupOperations: 0,
+  latency: true,
+  notFoundFails: false,
 };
 const MEASUREMENTS: readonly (readonly [string, boolean, Start])[] = [
   ["a closed loop, answered at once", false, (common) => runPhase({ ...common, ...phase })],

@@ -33,8 +33,12 @@ test("the costs of a cluster are the sums of its nodes", () => {
   const costs = new ProcessCosts(nodes);
   spend();
   const expected = {
-    ...{ cpuNs: 3_500_000, peakAnonymousBytes: 11 * 1024, peakSharedBytes: 22 * 1024 },
-    ...{ deviceBytesRead: 4096, deviceBytesWritten: 12_288, deviceSource: "/proc/self/io" },
+    cpuNs: 3_500_000,
+    peakAnonymousBytes: 11 * 1024,
+    peakSharedBytes: 22 * 1024,
+    deviceBytesRead: 4096,
+    deviceBytesWritten: 12_288,
+    deviceSource: "/proc/self/io",
   };
   expect(costs.end()).toEqual(expected);
 });

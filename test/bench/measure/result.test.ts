@@ -7,9 +7,17 @@ import { loadEngine } from "../../../engines/registry.ts";
 import type { Group } from "../../../reports/analysis/groups.ts";
 
 const OUTCOME: RunOutcome = {
-  ...{ elapsedNs: 1, operations: 1, errors: 0, errorSamples: [], partial: false, notes: [] },
-  ...{ loop: { kind: "closed", clients: 1 }, warmup: { operations: 0, ms: 0 } },
-  ...{ latencyNs: undefined, perOperation: [], intervals: [] },
+  elapsedNs: 1,
+  operations: 1,
+  errors: 0,
+  errorSamples: [],
+  partial: false,
+  notes: [],
+  loop: { kind: "closed", clients: 1 },
+  warmup: { operations: 0, ms: 0 },
+  latencyNs: undefined,
+  perOperation: [],
+  intervals: [],
 };
 
 async function factsOf(name: string, durability: Durability) {
@@ -43,7 +51,8 @@ test("a row says what was left to compact, before the measurement or after it", 
   for (const left of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {
     const row = makeRow({ ...facts, ...left }, OUTCOME);
     expect(row).toMatchObject({
-      ...{ compactionLeftBytes: 3 * 2 ** 20, notes: ["3.00\u202fMiB of compaction left"] },
+      compactionLeftBytes: 3 * 2 ** 20,
+      notes: ["3.00\u202fMiB of compaction left"],
     });
     expect(statsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
   }

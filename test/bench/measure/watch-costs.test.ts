@@ -43,9 +43,20 @@ function phaseOf(
   { time, watch, engine }: ReturnType<typeof costlyStore>,
 ) {
   const options: RunOptions<MeasuredStore> = {
-    ...{ engine, workload, phase: "run", offer: { kind: "closed" }, clients: 1, operations: 100 },
-    ...{ warmupOperations: 0, latency: true, notFoundFails: false, clock: time, timer: time },
-    ...{ signal: new AbortController().signal, watch, ...given },
+    engine,
+    workload,
+    phase: "run",
+    offer: { kind: "closed" },
+    clients: 1,
+    operations: 100,
+    warmupOperations: 0,
+    latency: true,
+    notFoundFails: false,
+    clock: time,
+    timer: time,
+    signal: new AbortController().signal,
+    watch,
+    ...given,
   };
   return time.runUntil(runPhase(options));
 }

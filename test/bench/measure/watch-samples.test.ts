@@ -6,7 +6,7 @@ import { VirtualTime } from "../virtual-time.ts";
 const MS = 1e6;
 
 describe("the samples of a row", () => {
-  const stats: EngineStats = {
+  const stats: EngineStats & { pagesSplit: number } = {
     diskBytes: 100,
     cacheHits: Number.NaN,
     memoryBytes: { index: 3, cache: 4 },
@@ -15,7 +15,7 @@ describe("the samples of a row", () => {
     bytesWritten: { log: 5, table: 6 },
     writeAmplification: 3,
     // A figure of the user's own engine.
-    ...{ pagesSplit: 9 },
+    pagesSplit: 9,
   };
 
   /** A row of so many seconds, looked at ten times a second. */
@@ -40,8 +40,12 @@ describe("the samples of a row", () => {
     const { samples, reads } = sampled(5);
     expect(samples.map(({ atMs }) => atMs)).toEqual([0, 1000, 2000, 3000, 4000, 5000]);
     expect(samples[1]!.stats).toEqual({
-      ...{ diskBytes: 100, memoryBytes: 7, pagesSplit: 9 },
-      ...{ bytesWritten: 11, "bytesWritten.log": 5, "bytesWritten.table": 6 },
+      diskBytes: 100,
+      memoryBytes: 7,
+      pagesSplit: 9,
+      bytesWritten: 11,
+      "bytesWritten.log": 5,
+      "bytesWritten.table": 6,
     });
     expect(reads).toBe(6);
   });

@@ -43,9 +43,17 @@ async function watchedLoad(records: number, onState?: (state: LiveState) => void
   const watch = new Watch(time);
   watch.onState = onState;
   const options: RunOptions = {
-    ...{ engine: tellingEngine(time, watch.opened()), workload: workload(records) },
-    ...{ phase: "load", offer: { kind: "closed" }, clients: 1, operations: 0 },
-    ...{ warmupOperations: 0, latency: true, notFoundFails: true, clock: time, timer: time },
+    engine: tellingEngine(time, watch.opened()),
+    workload: workload(records),
+    phase: "load",
+    offer: { kind: "closed" },
+    clients: 1,
+    operations: 0,
+    warmupOperations: 0,
+    latency: true,
+    notFoundFails: true,
+    clock: time,
+    timer: time,
     signal: new AbortController().signal,
     watch,
   };

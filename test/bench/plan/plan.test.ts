@@ -14,14 +14,26 @@ test("a file of one line is a run of an engine alone, with every default", async
   expect(leftOut).toEqual([]);
   expect(runs).toEqual([
     {
-      ...{ index: 0, repeat: 1, seed: expect.any(Number), target: "engine", engine: "lsm" },
+      index: 0,
+      repeat: 1,
+      seed: expect.any(Number),
+      target: "engine",
+      engine: "lsm",
       engineSettings: {},
-      ...{ durability: "os", cacheBytes: 32 * 2 ** 20, clients: 16, offer: { kind: "closed" } },
+      durability: "os",
+      cacheBytes: 32 * 2 ** 20,
+      clients: 16,
+      offer: { kind: "closed" },
       workload: {
-        ...{ name: "workloada", records: 10_000, operations: 100_000, warmupOperations: 5000 },
-        ...{ valueBytes: 1000, properties: {} },
+        name: "workloada",
+        records: 10_000,
+        operations: 100_000,
+        warmupOperations: 5000,
+        valueBytes: 1000,
+        properties: {},
       },
-      ...{ faults: [], factors: {} },
+      faults: [],
+      factors: {},
     },
   ]);
 });
@@ -31,7 +43,9 @@ test("what is computed has no store, and no other database takes its place", asy
   const { runs } = await planned(file);
   expect(runs.map(({ factors }) => factors.tokens).toSorted()).toEqual([16, 4]);
   expect(runs.find(({ factors }) => factors.tokens === 4)).toMatchObject({
-    ...{ target: "computed", cacheBytes: 0, workload: { name: "placement", records: 0 } },
+    target: "computed",
+    cacheBytes: 0,
+    workload: { name: "placement", records: 0 },
     computed: { kind: "placement", strategy: "random-tokens", nodes: 30, tokens: 4, rings: 1 },
   });
   const why = 'setting "workload" is missing';
@@ -103,10 +117,16 @@ test("units, levels, centres, loads and faults arrive as the executor takes them
   );
   expect(runs[0]).toMatchObject({
     cluster: {
-      ...{ nodes: { eu: 3, us: 2 }, replicas: { eu: 2, us: 1 }, wanMs: 40, latency: "lnkd-ssd" },
-      ...{ conflicts: "lww", sloppy: true, write: { count: 2 } },
+      nodes: { eu: 3, us: 2 },
+      replicas: { eu: 2, us: 1 },
+      wanMs: 40,
+      latency: "lnkd-ssd",
+      conflicts: "lww",
+      sloppy: true,
+      write: { count: 2 },
       read: { level: "ONE", primaries: 1 },
-      ...{ fanOut: "r", repair: "off" },
+      fanOut: "r",
+      repair: "off",
     },
     workload: {
       records: 1e6,
@@ -117,7 +137,10 @@ test("units, levels, centres, loads and faults arrive as the executor takes them
     },
     clients: 64,
     offer: {
-      ...{ kind: "open", schedule: "shared", arrivals: "poisson", ratePerSec: 100 },
+      kind: "open",
+      schedule: "shared",
+      arrivals: "poisson",
+      ratePerSec: 100,
       change: { toPerSec: 1000, overMs: 10_000, steps: 4 },
     },
     faults: [

@@ -7,7 +7,8 @@ test("what is left goes to updates beside reads, and to reads beside the rest", 
   expect(trafficOf({ percent: { scans: 10 } }).text).toBe("90 % reads, 10 % scans");
   expect(trafficOf({ percent: {} }).text).toBe("50 % reads, 50 % updates");
   expect(trafficOf({ percent: { reads: 100 } })).toMatchObject({
-    ...{ text: "100 % reads", isWriting: false },
+    text: "100 % reads",
+    isWriting: false,
   });
 });
 

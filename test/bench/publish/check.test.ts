@@ -136,7 +136,9 @@ test("what a sound result lacks is said; code is not kept, and not repeated", as
     0,
     [
       {
-        ...{ isSound: true, isRepeatable: false, whyNotRepeatable: "it runs code: ./mine.ts" },
+        isSound: true,
+        isRepeatable: false,
+        whyNotRepeatable: "it runs code: ./mine.ts",
         missing: ["--by", "3 runs", "a second store"].map((text) => expect.stringContaining(text)),
       },
     ],

@@ -24,7 +24,9 @@ const CURRENT = choiceOf(RECORDS, { workload: "mix" });
 
 /** What the last release without `method` made of these rates. */
 const OLD: Choice = {
-  ...{ answer: { engines: ["wild"], text: "" }, rows: CURRENT.rows, starts: 4 },
+  answer: { engines: ["wild"], text: "" },
+  rows: CURRENT.rows,
+  starts: 4,
   pairs: [
     { faster: "wild", slower: "b", ratio: 1.3163, ciPercent: [6.7055, 62.369] },
     { faster: "wild", slower: "c", ratio: 1.8737, ciPercent: [51.893, 131.13] },

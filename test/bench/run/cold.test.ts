@@ -30,7 +30,7 @@ function folderIn(parent: string): string {
 
 /** An answer of a program that says this. */
 function ended(status: number | null, stdout = "", stderr = ""): SpawnSyncReturns<string> {
-  return { ...{ status, stdout, stderr }, ...{ pid: 1, output: [], signal: null } };
+  return { status, stdout, stderr, pid: 1, output: [], signal: null };
 }
 
 test("files are synced, then leave the memory, and then what is left is counted", () => {

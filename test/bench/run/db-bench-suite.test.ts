@@ -36,11 +36,17 @@ afterAll(() => {
 });
 
 const SETTINGS: Omit<SuiteSettings, "engine"> = {
-  ...{ target: "engine", engineSettings: {}, faults: [] },
+  target: "engine",
+  engineSettings: {},
+  faults: [],
   benchmarks: DB_BENCHMARK_NAMES,
   workload: {
-    ...{ name: "fillsync", records: 2000, operations: 2000, valueBytes: 100 },
-    ...{ warmupOperations: 0, properties: {} },
+    name: "fillsync",
+    records: 2000,
+    operations: 2000,
+    valueBytes: 100,
+    warmupOperations: 0,
+    properties: {},
   },
   durability: "os",
   clients: 1,

@@ -77,12 +77,11 @@ test("a node of a process cluster is killed while measured, and nothing is lost"
   const observer = { ...OBSERVER, progress: { ...progress, end } };
   const row = await executeRun(plan.runs[0]!, observer, real());
   expect(row).toMatchObject({
-    ...{
-      engine: "memory x3 n3 QUORUM processes memoryBytes=1048576",
-      target: "processes",
-      operations: 300,
-    },
-    ...{ cluster: { nodes: 3, n: 3, level: "QUORUM" }, faults: [{ kind: "kill", of: ["n2"] }] },
+    engine: "memory x3 n3 QUORUM processes memoryBytes=1048576",
+    target: "processes",
+    operations: 300,
+    cluster: { nodes: 3, n: 3, level: "QUORUM" },
+    faults: [{ kind: "kill", of: ["n2"] }],
     staleness: { lostUpdates: 0 },
   });
   expect(row.staleness!.reads).toBeGreaterThan(50);
@@ -127,7 +126,8 @@ test("a process cluster over two data centres has clients in both", async () => 
   );
   const row = await executeRun(plan.runs[0]!, OBSERVER, real());
   expect(row).toMatchObject({
-    ...{ operations: 200, errors: 0 },
+    operations: 200,
+    errors: 0,
     cluster: { clients: { eu: 2, us: 2 } },
     staleness: { ownWritesMissed: 0 },
   });

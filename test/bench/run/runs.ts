@@ -12,7 +12,10 @@ export function clusterOf(
 ): MeasuredCluster {
   return {
     ...({ conflicts: "lww", sloppy: false, fanOut: "all", repair: "off", wanMs: 0 } as const),
-    ...{ nodes: { dc1: 3 }, replicas: { dc1: 3 }, read: { count: r }, write: { count: w } },
+    nodes: { dc1: 3 },
+    replicas: { dc1: 3 },
+    read: { count: r },
+    write: { count: w },
     ...changes,
   };
 }
@@ -23,10 +26,15 @@ export function runOf(cluster: MeasuredCluster, changes: Partial<PlannedRun> = {
     engineSettings: {},
     ...({ durability: "os", cacheBytes: 2 ** 22, clients: 16, offer: { kind: "closed" } } as const),
     workload: {
-      ...{ name: "write-read", records: 160, operations: 2000, warmupOperations: 0 },
-      ...{ valueBytes: 100, properties: {} },
+      name: "write-read",
+      records: 160,
+      operations: 2000,
+      warmupOperations: 0,
+      valueBytes: 100,
+      properties: {},
     },
-    ...{ cluster, faults: [] },
+    cluster,
+    faults: [],
     ...changes,
   };
 }

@@ -33,7 +33,9 @@ async function waitFor(course: Course) {
   const seconds = () => time.currentNs / 1e9;
   const told: number[] = [];
   const signs = {
-    ...{ clock: time, timer: time, cpuNs: () => 1e9 * cpuSeconds(seconds()) },
+    clock: time,
+    timer: time,
+    cpuNs: () => 1e9 * cpuSeconds(seconds()),
     writtenBytes: () => writtenBytes(seconds()),
   };
   const { workNs, leftBytes } = await time.runUntil(
@@ -177,7 +179,10 @@ test("no engine is measured while it has to compact what it has loaded or recove
     workloads: [{ name: "workloadc", records: 500, valueBytes: 100, properties: {} }],
     shape: { warmupSeconds: 0, seconds: 0.05 },
     load: { clients: 1, offer: { kind: "closed" } },
-    ...{ durability: "os", cacheBytes: 2 ** 20, seed: 1, dir },
+    durability: "os",
+    cacheBytes: 2 ** 20,
+    seed: 1,
+    dir,
     ...createHost(),
   });
   try {

@@ -150,7 +150,9 @@ describe("a module that does not load", () => {
     async (name, ...says) => {
       const { exit, out, err } = await cli("engines", "--engines", `null,${file(name)}`, ...data());
       expect({ exit, out, lines: err.trimEnd().split("\n").length }).toEqual({
-        ...{ exit: 70, out: "", lines: 1 },
+        exit: 70,
+        out: "",
+        lines: 1,
       });
       for (const each of says) expect(err).toContain(each);
       const ycsb = ["load", "--engine", file(name), "--preset", "workloada", ...data()];
@@ -183,7 +185,9 @@ describe("flags that would change nothing are refused", () => {
   ])("%s", async (words, ...says) => {
     const { exit, out, err } = await cli(...words.split(" "));
     expect({ exit, out, lines: err.trimEnd().split("\n").length }).toEqual({
-      ...{ exit: 64, out: "", lines: 1 },
+      exit: 64,
+      out: "",
+      lines: 1,
     });
     for (const each of says) expect(err).toContain(each);
   });

@@ -58,8 +58,11 @@ class Play {
     this.oracle = new StalenessOracle(this.#clock, shape.keepsSiblings);
     this.#sessions = Array.from({ length: CLIENTS + 1 }, () => ({
       ...({ next: "begin", isWrite: false, value: undefined, number: 0 } as const),
-      ...{ context: undefined, seen: undefined, found: this.state },
-      ...{ own: new Set<number>(), read: new Set<number>() },
+      context: undefined,
+      seen: undefined,
+      found: this.state,
+      own: new Set<number>(),
+      read: new Set<number>(),
     }));
     for (let step = 0; step < STEPS; step++) this.#go(step);
   }
@@ -136,7 +139,10 @@ describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
     expect(writes).toBeGreaterThan(500);
     for (const each of oracle.written()) oracle.endKey(each, valuesOf(state));
     expect(oracle.figures()).toMatchObject({
-      ...{ staleReads: 0, ownWritesMissed: 0, readsGoneBack: 0, gone: 0 },
+      staleReads: 0,
+      ownWritesMissed: 0,
+      readsGoneBack: 0,
+      gone: 0,
     });
   });
 

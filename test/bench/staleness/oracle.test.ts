@@ -62,7 +62,8 @@ test("stale reads are counted where the reader sits, from the end of the warm-up
   read(BOB, first);
   read(CAT, second);
   expect(oracle.figures()).toMatchObject({
-    ...{ reads: 3, staleReads: 1 },
+    reads: 3,
+    staleReads: 1,
     centres: { eu: { reads: 2, staleReads: 0 }, us: { reads: 1, staleReads: 1 } },
   });
   expect(setUp().oracle.figures()).not.toHaveProperty("centres");
@@ -77,8 +78,14 @@ describe("of a store that holds one value", () => {
     read(BOB, first);
     read(ANN, second);
     expect(oracle.figures()).toMatchObject({
-      ...{ reads: 2, staleReads: 2, versionsBehindMax: 2, writes: 3, writesMissed: 2 },
-      ...{ ownWritesMissed: 1, readsGoneBack: 0, lostUpdates: 0 },
+      reads: 2,
+      staleReads: 2,
+      versionsBehindMax: 2,
+      writes: 3,
+      writesMissed: 2,
+      ownWritesMissed: 1,
+      readsGoneBack: 0,
+      lostUpdates: 0,
     });
     expect(oracle.figures().behindMs!.max).toBeCloseTo(11, 1);
   });

@@ -126,7 +126,10 @@ async function drive(target: Target, operation: Operation): Promise<Outcome> {
 
 function targetOf(cluster: OpenCluster, workload: CoreWorkload, replaces = false): Target {
   const recorder = new Recorder({
-    ...{ latency: true, openLoop: false, startNs: 0, notFoundFails: true },
+    latency: true,
+    openLoop: false,
+    startNs: 0,
+    notFoundFails: true,
   });
   return cluster.newTarget({ workload, clients: 1, clock: systemClock, recorder, replaces });
 }
@@ -234,7 +237,10 @@ test("an update by compare-and-set whose reads stay stale is given up", async ()
   let nowNs = 0;
   const clock = { now: () => (nowNs += 1e9) };
   const recorder = new Recorder({
-    ...{ latency: true, openLoop: false, startNs: 0, notFoundFails: true },
+    latency: true,
+    openLoop: false,
+    startNs: 0,
+    notFoundFails: true,
   });
   const workload = ycsb("workloada", "ringbench.compareandset=true");
   const parts = { workload, clients: 1, clock, recorder };
@@ -257,8 +263,12 @@ describe("a store that refuses writes", () => {
       return found;
     };
     return {
-      ...{ wantsContext: false, ...STORE_ERRORS, get: async () => found },
-      ...{ getFromAll: async () => found, put: write, delete: write },
+      wantsContext: false,
+      ...STORE_ERRORS,
+      get: async () => found,
+      getFromAll: async () => found,
+      put: write,
+      delete: write,
       scan: async () => ({ entries: [], next: undefined }),
     };
   };

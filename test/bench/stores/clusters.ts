@@ -15,7 +15,10 @@ import { findPreset, presetOverrides } from "../../../workloads/ycsb/presets.ts"
 import { inTempDir } from "../../engines/support/stores.ts";
 
 export const CLUSTER: MeasuredCluster = {
-  ...{ nodes: { dc1: 3 }, replicas: { dc1: 3 }, sloppy: false, wanMs: 0 },
+  nodes: { dc1: 3 },
+  replicas: { dc1: 3 },
+  sloppy: false,
+  wanMs: 0,
   read: { count: 2 },
   write: { count: 2 },
   conflicts: "dvv",

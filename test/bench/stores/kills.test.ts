@@ -24,9 +24,14 @@ test.skipIf(!isNightly).each(SEEDS)(
   async (seed) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-kills-"));
     await layOut(dir, {
-      ...{ cluster: "kills", engine: "lsm", cacheBytes: 8 * 1024 * 1024, nodes: { dc1: 3 } },
+      cluster: "kills",
+      engine: "lsm",
+      cacheBytes: 8 * 1024 * 1024,
+      nodes: { dc1: 3 },
       keyspaces: [{ name: "data", replicas: { dc1: 3 }, durability: "os" }],
-      ...{ replicaCalls: "stream", port: 7401, delayMs: 0 },
+      replicaCalls: "stream",
+      port: 7401,
+      delayMs: 0,
     });
     const nodes = nodesIn(dir);
     const random = new Random(seed);

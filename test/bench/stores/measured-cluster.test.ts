@@ -82,10 +82,12 @@ test.each<[Level, number, number, number]>([
 test("of uneven ones the worst is told, and one without replicas is none to lose", () => {
   // Without eu there are two of five, and no majority.
   expect(lossesSurvived({ eu: 3, us: 1, ap: 1 }, { level: "QUORUM" })).toEqual({
-    ...{ nodes: 2, centres: 0 },
+    nodes: 2,
+    centres: 0,
   });
   expect(lossesSurvived({ eu: 3, us: 1, ap: 0 }, { level: "LOCAL_QUORUM" })).toEqual({
-    ...{ nodes: 0, centres: 1 },
+    nodes: 0,
+    centres: 1,
   });
 });
 

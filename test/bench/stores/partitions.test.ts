@@ -49,7 +49,12 @@ async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
     const own = await sign(id, "node", [machines.addressOf(i)]);
     const tls = { ca, cert: write(`${id}.pem`, own.cert), key: write(`${id}-key.pem`, own.key) };
     const settings = {
-      ...{ id, listen: address, dir: path.join(dir, id), engine: "lsm", tls, nodes },
+      id,
+      listen: address,
+      dir: path.join(dir, id),
+      engine: "lsm",
+      tls,
+      nodes,
       keyspaces: [{ name: "data", replicas: { dc1: NODES }, durability: "os" }],
     };
     const config = write(`${id}.json`, JSON.stringify(settings));

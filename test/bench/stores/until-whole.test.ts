@@ -29,7 +29,9 @@ interface Says {
 /** Its answers in their order; the last stays. */
 async function nodeThat(node: string, ...says: Says[]) {
   const server = new GrpcServer({
-    ...{ access: new Access(undefined, false), connectionsMax: 10, messageBytesMax: 1e6 },
+    access: new Access(undefined, false),
+    connectionsMax: 10,
+    messageBytesMax: 1e6,
     timers: { after: () => () => {} },
     onRefused: () => {},
   });

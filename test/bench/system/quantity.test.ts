@@ -119,8 +119,10 @@ test("settings of our engines take lists; a text for another one keeps its comma
     ["lsm"],
   );
   expect(lists.get("lsm")).toEqual({
-    ...{ memtableBytes: [2 ** 22, 2 ** 23], compress: [true, false] },
-    ...{ names: ["a", "b"], blockBytes: ["4,096"] },
+    memtableBytes: [2 ** 22, 2 ** 23],
+    compress: [true, false],
+    names: ["a", "b"],
+    blockBytes: ["4,096"],
   });
   const own = parseSettingLists(["mine.names=a,b", "mine.sizes=1,2"], ["mine"]);
   expect(own.get("mine")).toEqual({ names: ["a,b"], sizes: [1, 2] });

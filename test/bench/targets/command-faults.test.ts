@@ -81,14 +81,20 @@ function hurting(faults: readonly Partial<RunFault>[], judged?: JudgedStore) {
   const warnings: string[] = [];
   const others: RunFault[] = [];
   const plain: RunTarget = {
-    ...{ module: { name: "fake", version: () => "1" }, clock: systemClock, timer, judged },
+    module: { name: "fake", version: () => "1" },
+    clock: systemClock,
+    timer,
+    judged,
     ...stayingOpen({} as never),
     close: async () => {},
     injectFaults: (all) => void others.push(...all),
   };
   const all = faults.map((each): RunFault => ({ kind: "command", atMs: 5000, of: [], ...each }));
   const target = withCommands(plain, all, {
-    ...{ timer, dir, mayRun: true, signal: interrupt.signal },
+    timer,
+    dir,
+    mayRun: true,
+    signal: interrupt.signal,
     warn: (line) => void warnings.push(line),
   });
   target.injectFaults(all);

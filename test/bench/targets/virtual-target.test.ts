@@ -25,7 +25,10 @@ describe("a quorum in virtual time", () => {
     const strict = await execute(runOf(clusterOf(2, 2, { latency: "lnkd-disk" })));
     expect(strict).toMatchObject({ errors: 0, availability: 1, target: "sim" });
     expect(strict.staleness).toMatchObject({
-      ...{ staleReads: 0, lostUpdates: 0, ownWritesMissed: 0, readsGoneBack: 0 },
+      staleReads: 0,
+      lostUpdates: 0,
+      ownWritesMissed: 0,
+      readsGoneBack: 0,
       predicted: { staleFraction: 0 },
     });
     const weak = await execute(runOf(clusterOf(1, 1, { latency: "lnkd-disk" })));
@@ -62,7 +65,10 @@ describe("a quorum in virtual time", () => {
         return (await execute({ ...run, workload })).staleness!;
       };
       expect(await figures(2, "blocking")).toMatchObject({
-        ...{ staleReads: 0, ownWritesMissed: 0, readsGoneBack: 0, gone: 0 },
+        staleReads: 0,
+        ownWritesMissed: 0,
+        readsGoneBack: 0,
+        gone: 0,
       });
       const weak = await figures(1, "off");
       expect(weak.ownWritesMissed).toBeGreaterThan(0);
@@ -99,8 +105,11 @@ describe("a quorum in virtual time", () => {
 
 describe("several data centres", () => {
   const FAR: Partial<MeasuredCluster> = {
-    ...{ nodes: { eu: 3, us: 3 }, replicas: { eu: 3, us: 3 }, wanMs: 20 },
-    ...{ read: { level: "ONE" }, write: { level: "ONE" } },
+    nodes: { eu: 3, us: 3 },
+    replicas: { eu: 3, us: 3 },
+    wanMs: 20,
+    read: { level: "ONE" },
+    write: { level: "ONE" },
   };
 
   test.each([1, 2, 3])(
@@ -116,7 +125,9 @@ describe("several data centres", () => {
     const local = { level: "LOCAL_QUORUM" } as const;
     const row = await execute(runOf(clusterOf(1, 1, { ...FAR, read: local, write: local })));
     expect(row.cluster).toMatchObject({
-      ...{ centres: { eu: 3, us: 3 }, replicas: { eu: 3, us: 3 }, clients: { eu: 8, us: 8 } },
+      centres: { eu: 3, us: 3 },
+      replicas: { eu: 3, us: 3 },
+      clients: { eu: 8, us: 8 },
     });
     const { centres, ...all } = row.staleness!;
     for (const { reads, staleReads } of [centres!.eu!, centres!.us!]) {

@@ -64,7 +64,10 @@ function open(record?: VoteRecord) {
   const file = new VoterFile({ files, dir: "/voter", node: "n1", random, nowWallMs: 0 });
   const standing = new Standing({ runtime, file, tell: () => {} });
   const acceptor = new Acceptor({
-    ...{ runtime, records, standing, watch },
+    runtime,
+    records,
+    standing,
+    watch,
     electorateOf: () => electorate,
     answer: (_to, answer) => answers.push(answer),
     recover: () => {},

@@ -57,13 +57,17 @@ export async function runChaos(
   const change = changesPlan ? new PlanChange(nodes, random.split("plan")) : undefined;
   const processes = new Map<NodeId, RegisterProcess>();
   const world = new World({
-    ...{ random, nodes, faults, planted },
+    random,
+    nodes,
+    faults,
+    planted,
     boot: (runtime, watch) => {
       const process = new RegisterProcess(runtime, {
         module: modules.get(runtime.nodeId)!,
         votersOf: (node, key) => change?.votersOf(node) ?? { voters: rotate(nodes, key, voters) },
         listed: isWalking ? KEYS : undefined,
-        ...{ voters, watch },
+        voters,
+        watch,
       });
       processes.set(runtime.nodeId, process);
       return process;
@@ -74,7 +78,8 @@ export async function runChaos(
     keys: KEYS.slice(0, 1 + shape.nextBelow(KEYS.length)),
     pauseMaxMs: 20 + shape.nextBelow(150),
     attemptMs: [5, 100, 350][shape.nextBelow(3)]!,
-    ...{ idlesAtMs: chaosMs + 300, closesAtMs: chaosMs + CALM_MS },
+    idlesAtMs: chaosMs + 300,
+    closesAtMs: chaosMs + CALM_MS,
   };
   change?.start(world, processes);
   const history = startSessions(world, nodes, options, random.split("clients"));

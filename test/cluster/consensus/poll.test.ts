@@ -26,7 +26,9 @@ function open(electorate = new Electorate({ voters: ["n1", "n2", "n3"] })) {
   const heard: string[] = [];
   const plan = { now: electorate };
   const runtime = {
-    ...{ nodeId: "n1", probes, random: new Random(1) },
+    nodeId: "n1",
+    probes,
+    random: new Random(1),
     timers: {
       after: (_ms: number, callback: () => void) => {
         timers.push(callback);

@@ -106,7 +106,10 @@ class Session {
     const expected = this.#seen.get(key) ?? null;
     const request: Asked["request"] = {
       id: { client: this.#number + 1, number },
-      ...{ key, expected, value, timeoutMs: REQUEST_TIMEOUT_MS },
+      key,
+      expected,
+      value,
+      timeoutMs: REQUEST_TIMEOUT_MS,
       f: f === "delete" ? "put" : f,
     };
     const invoke = this.#event("invoke", f, key, f === "cas" ? [expected, value!] : value);
@@ -188,7 +191,9 @@ class Session {
       time: this.#world.scheduler.nowUs * 1000,
       process: this.#process,
       session: `s${this.#number}`,
-      ...{ type, f, key },
+      type,
+      f,
+      key,
       ...(value === undefined ? {} : { value }),
     };
   }

@@ -45,7 +45,10 @@ export class SmallCluster {
     );
     const processes = new Map<NodeId, RegisterProcess>();
     const world = new World({
-      ...{ random: new Random(seed), nodes, faults: [], planted },
+      random: new Random(seed),
+      nodes,
+      faults: [],
+      planted,
       boot: (runtime, watch) => {
         const module = modules.get(runtime.nodeId)!;
         const listed = hasPeers ? ["any"] : undefined;

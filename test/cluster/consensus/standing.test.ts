@@ -24,11 +24,16 @@ let seeds = 0;
 function live(node: NodeId, disk: MemoryDisk, letters: Letter[]) {
   const random = new Random(++seeds);
   const file = new VoterFile({
-    ...{ files: disk.mount(), dir: "/voter", node, random, nowWallMs: seeds },
+    files: disk.mount(),
+    dir: "/voter",
+    node,
+    random,
+    nowWallMs: seeds,
   });
   const runtime = { nodeId: node, probes, timers, random } as unknown as Runtime;
   const standing = new Standing({
-    ...{ runtime, file },
+    runtime,
+    file,
     tell: (to, message) => letters.push({ from: node, to, message }),
   });
   return { file, standing };

@@ -8,7 +8,9 @@ function memberOf(node: string): Member {
 
 function listOf(count: number, seed: number): MemberList {
   const list = new MemberList({
-    ...{ self: "n0", random: new Random(seed), keepsOrder: false },
+    self: "n0",
+    random: new Random(seed),
+    keepsOrder: false,
     isBygone: (it) => it.state === "dead",
   });
   for (let i = 0; i < count; i++) list.add(memberOf(`n${i}`));
@@ -20,7 +22,9 @@ describe("the list of members", () => {
     const states = ["dead", "alive", "dead", "left", "left", "alive", "dead", "alive"] as const;
     const old = new Set(["n1", "n5", "n7"]);
     const list = new MemberList({
-      ...{ self: "n0", random: new Random(1), keepsOrder: true },
+      self: "n0",
+      random: new Random(1),
+      keepsOrder: true,
       isBygone: (it) => old.has(it.node),
     });
     states.forEach((state, i) => {

@@ -56,11 +56,18 @@ export class OneMember {
     this.probes = new Probes(random.split("probes"));
     const { clock, timers } = this.time;
     this.membership = new Membership({
-      ...{ cluster: CLUSTER, dir: "/data", seeds: [], profile: "lan" },
+      cluster: CLUSTER,
+      dir: "/data",
+      seeds: [],
+      profile: "lan",
       meta: () => this.meta,
       ...parts,
       runtime: {
-        ...{ nodeId: node, timers, random, files: disk.mount(), probes: this.probes },
+        nodeId: node,
+        timers,
+        random,
+        files: disk.mount(),
+        probes: this.probes,
         clock: wallMs === undefined ? clock : { nowMs: clock.nowMs, wallMs },
       },
       send: (to, payload) => {

@@ -49,11 +49,21 @@ test("of two processes with one name the one that began later is barred", async 
     const barred: string[] = [];
     const presence = new Presence({
       runtime: {
-        ...{ nodeId: "me", timers, random: new Random(1), probes, files: new MemoryDisk().mount() },
+        nodeId: "me",
+        timers,
+        random: new Random(1),
+        probes,
+        files: new MemoryDisk().mount(),
         clock: { nowMs: clock.nowMs, wallMs: () => 1e12 },
       },
-      ...{ cluster: CLUSTER, dir: "/data", seeds: [], nodes: () => ["me"], epoch: () => 1 },
-      ...{ send: () => {}, onEvent: () => {}, onEpoch: () => {} },
+      cluster: CLUSTER,
+      dir: "/data",
+      seeds: [],
+      nodes: () => ["me"],
+      epoch: () => 1,
+      send: () => {},
+      onEvent: () => {},
+      onEpoch: () => {},
       onBarred: ({ code, message }) => barred.push(`${code}: ${message}`),
     });
     await presence.start();

@@ -159,7 +159,10 @@ describe("a probe", () => {
     me.take();
     me.hear("a", { kind: "ping", number: 5 });
     expect(me.take()[0]!.parts).toContainEqual({
-      ...{ kind: "suspect", node: "a", incarnation: 1, by: "b" },
+      kind: "suspect",
+      node: "a",
+      incarnation: 1,
+      by: "b",
     });
   });
 });

@@ -8,7 +8,9 @@ async function timedOutAt(confirmations: readonly string[], needed = 3): Promise
   const time = createTime();
   let atMs = Number.NaN;
   const suspicion = new Suspicion({
-    ...{ clock: time.clock, timers: time.timers, by: "me" },
+    clock: time.clock,
+    timers: time.timers,
+    by: "me",
     span: { minMs: 500, maxMs: 2000, needed },
     onTimeout: () => (atMs = time.clock.nowMs()),
   });
@@ -41,7 +43,10 @@ describe("a suspicion", () => {
     const { clock, timers, pass } = createTime();
     let ended = 0;
     const suspicion = new Suspicion({
-      ...{ clock, timers, by: "me", onTimeout: () => ended++ },
+      clock,
+      timers,
+      by: "me",
+      onTimeout: () => ended++,
       span: { minMs: 500, maxMs: 2000, needed: 2 },
     });
     const said = ["me", "a", "a", "b", "c"].map((by) => suspicion.confirm(by));

@@ -52,7 +52,9 @@ class Door {
     const { clock, timers } = street.time;
     this.admission = new Admission({
       runtime: { nodeId: node, clock, timers, random: new Random(1) },
-      ...{ cluster, keyspaces, seeds },
+      cluster,
+      keyspaces,
+      seeds,
       current: () => this.current,
       send: (to, payload) => {
         timers.after(1, () => street.doors.get(to)?.admission.receive(node, payload));

@@ -10,8 +10,14 @@ import { createAutoscale } from "../../../cluster/ownership/autoscale-settings.t
 import type { RingNode } from "../../../cluster/ring/ring.ts";
 
 const SETTINGS = createAutoscale({
-  ...{ min: 2, max: 8, requestsPerSecond: 100, storedBytes: 1000, tolerance: 0.1 },
-  ...{ intervalMs: 1000, smoothingMs: 1000, coolDownMs: 10_000 },
+  min: 2,
+  max: 8,
+  requestsPerSecond: 100,
+  storedBytes: 1000,
+  tolerance: 0.1,
+  intervalMs: 1000,
+  smoothingMs: 1000,
+  coolDownMs: 10_000,
 });
 const NOW_MS = 100_000;
 
@@ -38,7 +44,8 @@ function decided({ nodes, replicas = 1, need, sinceMs = 20_000 }: Case): Decisio
   const state: CentreState = { nowMs: NOW_MS, members, replicas, needs: [], self: "n1" };
   const now = decide(state, loads, SETTINGS).need;
   const needs = Array.from({ length: sinceMs / 1000 }, (_, i) => ({
-    ...{ atMs: NOW_MS - sinceMs + 1000 * i, capacity: need ?? now },
+    atMs: NOW_MS - sinceMs + 1000 * i,
+    capacity: need ?? now,
   }));
   return decide({ ...state, needs }, loads, SETTINGS);
 }
@@ -172,15 +179,13 @@ describe("who goes", () => {
 
   test("nobody when every rack is needed", () => {
     const { action, reason } = decided({
-      ...{
-        nodes: [
-          [1, "a", 1],
-          [1, "a", 1],
-          [1, "b", 1],
-          [1, "c", 1],
-        ],
-        replicas: 3,
-      },
+      nodes: [
+        [1, "a", 1],
+        [1, "a", 1],
+        [1, "b", 1],
+        [1, "c", 1],
+      ],
+      replicas: 3,
     });
     expect([action, reason]).toEqual(["remove", expect.anything()]);
     const three: Row[] = [

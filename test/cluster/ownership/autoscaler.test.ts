@@ -13,8 +13,13 @@ import type { NodeId } from "../../../cluster/runtime.ts";
 import { bytes, inCluster, type SmallCluster } from "../replication/small-cluster.ts";
 
 const SETTINGS: AutoscaleSettings = {
-  ...{ min: 3, max: 5, requestsPerSecond: 12, intervalMs: 250 },
-  ...{ smoothingMs: 1000, coolDownMs: 4000, graceMs: 3000 },
+  min: 3,
+  max: 5,
+  requestsPerSecond: 12,
+  intervalMs: 250,
+  smoothingMs: 1000,
+  coolDownMs: 4000,
+  graceMs: 3000,
 };
 
 interface Stage {

@@ -47,7 +47,9 @@ describe("a change that is asked for", () => {
   test("may leave, replace and weigh at once; who replaces is as who was there", () => {
     const by = { id: "b" };
     const { preview, change } = planned({
-      ...{ leave: ["a1"], replace: [{ old: "a2", by }], weights: { a5: 2 } },
+      leave: ["a1"],
+      replace: [{ old: "a2", by }],
+      weights: { a5: 2 },
     });
     expect(preview.nodes).toEqual([
       FIVE[2],

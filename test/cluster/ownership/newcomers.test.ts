@@ -6,7 +6,9 @@ import type { NodeEvent, NodeParts } from "../../../cluster/node-parts.ts";
 import { bytes, inCluster, type SmallCluster, texts } from "../replication/small-cluster.ts";
 
 const OPTIONS = {
-  ...{ nodes: { dc1: 4 }, members: 3, seeds: ["n2", "n3"] },
+  nodes: { dc1: 4 },
+  members: 3,
+  seeds: ["n2", "n3"],
   antiEntropy: { intervalMs: 2000, confirmMs: 100 },
   membership: { profile: "local" },
 } as const;

@@ -37,7 +37,9 @@ export class PlanProcess {
     this.#watch = watch;
     this.#parts = parts;
     this.follower = new Follower({
-      ...{ runtime, cluster: "test", dir: "/plan" },
+      runtime,
+      cluster: "test",
+      dir: "/plan",
       introduction: introductionOf(runtime.nodeId, undefined, []),
       send: (to, body) => {
         this.#send(PLAN, to, encodeOwnershipMessage({ ...body, cluster: "test", founding: 0 }));
@@ -68,7 +70,10 @@ export class PlanProcess {
     });
     const begin = (): void => {
       register = new PlanRegister({
-        ...{ runtime, engine, dir: "/register", watch: this.#watch },
+        runtime,
+        engine,
+        dir: "/register",
+        watch: this.#watch,
         current: () => this.follower.current!,
         send: (to, payload) => this.#send(REGISTER, to, payload),
       });

@@ -109,14 +109,21 @@ export async function runPlanChaos(
   const { ring } = plan(undefined, founders, RULES, strategy, random.split("ring"));
   const founding = foundingOwnership("test", ring, ids.slice(0, 3));
   const faults = drawFaults(random.split("faults"), {
-    ...{ nodes: ids, chaosMs, kinds: KINDS, deadMax: 2, everyMs: 800 },
+    nodes: ids,
+    chaosMs,
+    kinds: KINDS,
+    deadMax: 2,
+    everyMs: 800,
   });
   const loss = drawLoss(random.split("loss"), ids, chaosMs);
   if (loss !== undefined) faults.push(loss);
   const judge = new Judge();
   const processes = new Map<NodeId, PlanProcess>();
   const world = new World({
-    ...{ random, nodes: ids, faults, planted },
+    random,
+    nodes: ids,
+    faults,
+    planted,
     boot: (runtime, watch) => {
       if (runtime.nodeId === loss?.node && world.nowMs >= loss.atMs) judge.lostDisk(loss.node);
       const isFounder = ids.indexOf(runtime.nodeId) < 3;

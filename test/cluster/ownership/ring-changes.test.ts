@@ -102,7 +102,9 @@ test("the status tells whom a change waits for, which is nobody who is gone", as
 
 test("a data centre that is lost for good goes with force, and the others go on", async () => {
   const options = {
-    ...{ nodes: { dc1: 3, dc2: 1 }, keyspace: { replicas: { dc1: 3, dc2: 1 } }, antiEntropy },
+    nodes: { dc1: 3, dc2: 1 },
+    keyspace: { replicas: { dc1: 3, dc2: 1 } },
+    antiEntropy,
   };
   await inCluster(options, async (cluster) => {
     const client = cluster.client({ at: "n1" });

@@ -168,7 +168,9 @@ describe("an exchange", () => {
     expect(report).toMatchObject({ keysFetched: 751, keysPushed: 751 });
     b.merge = merge;
     expect(await network.until(a.entropy.compare("exchange", "b", partition!))).toMatchObject({
-      ...{ end: "repaired", keysDiffering: 1, keysPushed: 1 },
+      end: "repaired",
+      keysDiffering: 1,
+      keysPushed: 1,
     });
     expect(await a.contents()).toEqual(await b.contents());
   });
@@ -213,7 +215,11 @@ describe("an exchange", () => {
       if (from === "a" && asked.kind === "sums") {
         // Somebody else says that there is nothing either.
         const answer = encodeRepairMessage({
-          ...{ kind: "sumsAnswer", number: asked.number, level: 0, keys: 0, sums: [0] },
+          kind: "sumsAnswer",
+          number: asked.number,
+          level: 0,
+          keys: 0,
+          sums: [0],
           wholeness: "whole",
         });
         a.entropy.receive("c", answer);
@@ -277,7 +283,9 @@ test("three replicas come together, whoever asks whom", async () => {
 
 function recordFor(node: EntropyNode, i: number): Uint8Array {
   const written = node.policy.update(undefined, {
-    ...{ request: { client: 1, number: i }, actor: { node: "n1", epoch: 1 + i }, nowWallMs: 1 },
+    request: { client: 1, number: i },
+    actor: { node: "n1", epoch: 1 + i },
+    nowWallMs: 1,
     value: bytes("v"),
   });
   if (written.outcome === "refused") throw new Error("refused");

@@ -52,7 +52,9 @@ describe("the examples of docs/anti-entropy.md", () => {
   test("a request for hashes, and its answer", () => {
     const ask = decode(block("list"));
     expect(ask).toEqual({
-      ...{ kind: "list", number: 7, plan: { epoch: 5, rule: 99 } },
+      kind: "list",
+      number: 7,
+      plan: { epoch: 5, rule: 99 },
       partition: new Partition(9, 100),
       spans: [
         { start: 0, end: 16 },
@@ -61,7 +63,9 @@ describe("the examples of docs/anti-entropy.md", () => {
     });
     const answer = decode(block("listed"));
     expect(answer).toEqual({
-      ...{ kind: "listAnswer", number: 7, end: 24 },
+      kind: "listAnswer",
+      number: 7,
+      end: 24,
       entries: [
         { offset: 3, hash: 0x1122334455aa },
         { offset: 21, hash: 1 },

@@ -94,7 +94,8 @@ const datalossFb2: Script = async (cluster) => {
     consistency: { count: 1 },
   });
   await cluster.client({ at: p1 }).put("data", bytes(KEY), bytes("acknowledged"), {
-    ...{ consistency: { count: 2 }, context: context! },
+    consistency: { count: 2 },
+    context: context!,
   });
   cluster.silence(f2, false);
   away();

@@ -25,7 +25,8 @@ async function afterLoss(durability: Durability, script: (it: Rebuilding) => Pro
   const events: NodeEvent[] = [];
   const scrub = { bytesPerSecond: 1e9, restMs: 500 };
   const options = {
-    ...{ nodes: { dc1: 3 }, keyspace: { durability } },
+    nodes: { dc1: 3 },
+    keyspace: { durability },
     antiEntropy: { intervalMs: 1e9, longestWriteMs: LONGEST_WRITE_MS, scrub },
     partsOf: (node: string) => (node === "n2" ? { onEvent: events.push.bind(events) } : {}),
   };
@@ -195,7 +196,8 @@ describe("the file", () => {
   test("is ignored if it is damaged", () => {
     const nothing = new RebuildProgress().encode(0);
     fuzz({
-      ...{ samples: [file], refusals: [] },
+      samples: [file],
+      refusals: [],
       takes(input) {
         const read = new RebuildProgress(input);
         const isTaken = read.waitedMs > 0;

@@ -10,7 +10,8 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 const key = new Uint8Array([1, 2, 3]);
 const none = new Uint8Array(0);
 const head = {
-  ...{ number: 2 ** 40, plan: { epoch: 5, rule: 2 ** 32 - 1 } },
+  number: 2 ** 40,
+  plan: { epoch: 5, rule: 2 ** 32 - 1 },
   partition: new Partition(2 ** 32 - 9, 100),
 };
 const number = 7;

@@ -41,7 +41,9 @@ class Paces {
       };
       const schedule = new Schedule(
         {
-          ...{ runtime, keyspaces: [keyspace], isUp: (node) => !this.down.has(node) },
+          runtime,
+          keyspaces: [keyspace],
+          isUp: (node) => !this.down.has(node),
           watch: (work) => this.network.watch(work),
         },
         { intervalMs: INTERVAL_MS, retryMs: 1000 },

@@ -20,7 +20,10 @@ function scrubOf(
   };
   const scrub = new Scrub(
     {
-      ...{ runtime, data, index, onFinding },
+      runtime,
+      data,
+      index,
+      onFinding,
       budget: new ByteBudget(runtime, { bytesPerSecond }),
       check: (record) => void versions.read(record),
     },
@@ -89,7 +92,10 @@ describe("a scrub", () => {
     const findings: Finding[] = [];
     let checked = 0;
     const scrub = new Scrub({
-      ...{ runtime, data, index, budget: new ByteBudget(runtime, { bytesPerSecond: 1e9 }) },
+      runtime,
+      data,
+      index,
+      budget: new ByteBudget(runtime, { bytesPerSecond: 1e9 }),
       check: (record) => {
         // Another record takes the place of the one that is being looked at.
         const key = bytes(`k${String(checked++).padStart(4, "0")}`);

@@ -198,12 +198,20 @@ export class EntropyNode {
     this.versions = new ReplicaVersions({ policy: this.policy, epochs: opened.epochs });
     const watch = (work: Promise<unknown>): void => network.watch(work);
     this.index = new VersionIndex({
-      ...{ runtime, data: this.data, engine: this.indexEngine, watch },
+      runtime,
+      data: this.data,
+      engine: this.indexEngine,
+      watch,
       partitions: network.partitions,
     });
     this.budget = new ByteBudget(runtime, { bytesPerSecond });
     this.entropy = new AntiEntropy({
-      ...{ runtime, keyspace: "data", store: this, index: this.index, budget: this.budget, watch },
+      runtime,
+      keyspace: "data",
+      store: this,
+      index: this.index,
+      budget: this.budget,
+      watch,
       plan: () => ({ epoch: 1, rule: 3 }),
       dataMs: 60_000,
       send: (to, payload) => network.send(id, to, payload),
@@ -233,7 +241,11 @@ export class EntropyNode {
       ? lateEngine(prompt, network.random.split("late"), (ms) => network.sleep(ms))
       : prompt;
     const epochs = new ActorEpochs({
-      ...{ files: fileSystem, dir: "/epochs", node: id, random, nowWallMs: network.nowMs },
+      files: fileSystem,
+      dir: "/epochs",
+      node: id,
+      random,
+      nowWallMs: network.nowMs,
     });
     const opened = { data, indexEngine, folder, epochs };
     const node = new EntropyNode(network, id, runtime, disk, opened);

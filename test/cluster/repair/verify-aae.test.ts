@@ -42,11 +42,9 @@ class Cluster {
     };
     const schedule = new Schedule(
       {
-        ...{
-          runtime: node.runtime,
-          keyspaces: [keyspace],
-          isUp: (peer) => this.network.nodes.has(peer),
-        },
+        runtime: node.runtime,
+        keyspaces: [keyspace],
+        isUp: (peer) => this.network.nodes.has(peer),
         watch: (work) => this.network.watch(work),
       },
       { intervalMs: INTERVAL_MS },

@@ -92,7 +92,9 @@ describe.each(POLICIES)("%s", (name) => {
     const write = (value?: string, change: object = {}): number => {
       const policy = createPolicy(name);
       const written = policy.update(undefined, {
-        ...{ request: { client: 5, number: 6 }, actor: { node: "n1", epoch: 7 }, nowWallMs: 8 },
+        request: { client: 5, number: 6 },
+        actor: { node: "n1", epoch: 7 },
+        nowWallMs: 8,
         ...(value === undefined ? {} : { value: bytes(value) }),
         ...change,
       });
@@ -127,7 +129,9 @@ describe.each(POLICIES)("%s", (name) => {
 describe("the hash of a record", () => {
   const policy = createPolicy("dvv");
   const written = policy.update(undefined, {
-    ...{ request: { client: 5, number: 6 }, actor: { node: "n1", epoch: 7 }, nowWallMs: 8 },
+    request: { client: 5, number: 6 },
+    actor: { node: "n1", epoch: 7 },
+    nowWallMs: 8,
     value: bytes("abc"),
   });
   const set = policy.encode((written as { set: DvvSet }).set);
@@ -146,7 +150,9 @@ describe("the hash of a record", () => {
 
   test("a tombstone is told from a value", () => {
     const deleted = policy.update((written as { set: DvvSet }).set, {
-      ...{ request: { client: 5, number: 7 }, actor: { node: "n1", epoch: 7 }, nowWallMs: 8 },
+      request: { client: 5, number: 7 },
+      actor: { node: "n1", epoch: 7 },
+      nowWallMs: 8,
       context: policy.read((written as { set: DvvSet }).set).context,
     });
     const tombstone = policy.encode((deleted as { set: DvvSet }).set);

@@ -11,7 +11,10 @@ test("of more values than one message can carry the rest are errors of their own
   const actor = { node: "n1", epoch: 1 };
   const setOf = (bytes: number): Uint8Array => {
     const written = policy.update(undefined, {
-      ...{ value: new Uint8Array(bytes), request, actor, nowWallMs: 1 },
+      value: new Uint8Array(bytes),
+      request,
+      actor,
+      nowWallMs: 1,
     });
     if (written.outcome === "refused") throw new Error("the first write is taken");
     return policy.encode(written.set);

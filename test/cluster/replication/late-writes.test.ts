@@ -17,7 +17,10 @@ it.each([
     const [at, other] = cluster.primariesOf("k");
     const { network } = cluster.world;
     const client = cluster.client({
-      ...{ at: at!, timeoutMs: 20_000, attemptTimeoutMs: 12_000, attemptsMax: 2 },
+      at: at!,
+      timeoutMs: 20_000,
+      attemptTimeoutMs: 12_000,
+      attemptsMax: 2,
     });
     const answers = network.link(at!, "client1");
     answers.oneWayCuts++;
@@ -45,10 +48,20 @@ it("a datagram that comes again, or far behind later ones, is not done", async (
     const answered: number[] = [];
     const put = (turn: number, value: string): Uint8Array => {
       const message: PutMessage = {
-        ...{ kind: Kind.put, attempt: turn * SLOTS, epoch: 0, keyspace: "data", timeoutMs: 500 },
+        kind: Kind.put,
+        attempt: turn * SLOTS,
+        epoch: 0,
+        keyspace: "data",
+        timeoutMs: 500,
         // An id of its own each time: registers would know the request.
-        ...{ key: bytes("k"), value: bytes(value), id: { client: 5, number: answered.length } },
-        ...{ context: undefined, consistency: {}, wantsValues: false, openFrom: 0, aloneMs: 500 },
+        key: bytes("k"),
+        value: bytes(value),
+        id: { client: 5, number: answered.length },
+        context: undefined,
+        consistency: {},
+        wantsValues: false,
+        openFrom: 0,
+        aloneMs: 500,
       };
       return encodeMessage(message).slice();
     };

@@ -30,7 +30,11 @@ interface Asked {
 
 function ask(topology: Topology, consistency: Consistency, asked: Asked = {}) {
   return needOf(consistency, {
-    ...{ topology, keyspace: topology.keyspace, localDc: "a", operation: "write", pending: [] },
+    topology,
+    keyspace: topology.keyspace,
+    localDc: "a",
+    operation: "write",
+    pending: [],
     ...asked,
   });
 }

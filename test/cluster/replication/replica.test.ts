@@ -26,7 +26,11 @@ async function open(name = "memory", settings: EngineOptions["settings"] = {}): 
   const engine = await module.open(options);
   const policy = createPolicy("dvv");
   const epochs = new ActorEpochs({
-    ...{ files, dir: "/epochs", node: "n1", random: new Random(1), nowWallMs: 1 },
+    files,
+    dir: "/epochs",
+    node: "n1",
+    random: new Random(1),
+    nowWallMs: 1,
   });
   const versions = new ReplicaVersions({ policy, epochs });
   const clock = { nowMs: () => 1, wallMs: () => 1 };

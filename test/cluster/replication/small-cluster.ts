@@ -123,7 +123,9 @@ export class SmallCluster {
         const node = new ClusterNode(own, {
           // What is not for the node it does not read.
           ...(runtime.nodeId === options.withoutAntiEntropy ? others : options),
-          ...{ keyspaces: [this.keyspace], dir: "/node", watch },
+          keyspaces: [this.keyspace],
+          dir: "/node",
+          watch,
           ...(isMember || options.seeds === undefined ? { ring: this.ring } : {}),
           ...(options.membership === undefined ? { liveness } : {}),
           openEngine: async (name, durability, dir) => {
@@ -131,7 +133,11 @@ export class SmallCluster {
             if (options.openingMs !== undefined) await this.sleep(options.openingMs);
             const opened = await engine.open(
               completeOptions({
-                ...{ dir, fileSystem, durability, writeGrouping: "tick", cacheBytes: 65_536 },
+                dir,
+                fileSystem,
+                durability,
+                writeGrouping: "tick",
+                cacheBytes: 65_536,
                 clock: { now: () => clock.nowMs() * 1e6 },
               }),
             );
@@ -174,8 +180,13 @@ export class SmallCluster {
         },
       },
       {
-        ...{ ring, keyspaces: [this.keyspace], timeoutMs: 1000, attemptTimeoutMs: 1000 },
-        ...{ attemptsMax: 1, ...this.#options.client, ...rest },
+        ring,
+        keyspaces: [this.keyspace],
+        timeoutMs: 1000,
+        attemptTimeoutMs: 1000,
+        attemptsMax: 1,
+        ...this.#options.client,
+        ...rest,
       },
     );
   }

@@ -6,7 +6,10 @@ import { Ring, type RingNode } from "../../../cluster/ring/ring.ts";
 export function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
   return counts.flatMap((count, rack) =>
     Array.from({ length: count }, (_, i) => ({
-      ...{ id: `${dc}${rack}-${i}`, capacity: 1, rack: `rack${rack}`, dc },
+      id: `${dc}${rack}-${i}`,
+      capacity: 1,
+      rack: `rack${rack}`,
+      dc,
     })),
   );
 }

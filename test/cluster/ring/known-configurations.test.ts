@@ -147,7 +147,8 @@ test("solvable by the sufficient condition of riak_core's properties: no violati
     tried++;
     const { violations } = planFresh(size, racksOf(config), n);
     expect(violations, `${size} partitions on ${config}, n ${n}`).toMatchObject({
-      ...{ rack: 0, node: 0 },
+      rack: 0,
+      node: 0,
     });
   }
   expect(tried).toBeGreaterThan(rounds / 2);

@@ -15,7 +15,9 @@ import { racksOf, ringOf, weighted } from "./clusters.ts";
 
 function ringOfTokens(tokens: readonly number[]): Ring {
   return new Ring({
-    ...{ epoch: 1, strategy: "random-tokens", nodes: racksOf([1]) },
+    epoch: 1,
+    strategy: "random-tokens",
+    nodes: racksOf([1]),
     tokens: Uint32Array.from(tokens),
     owners: new Uint16Array(tokens.length),
   });
@@ -147,7 +149,9 @@ describe("as text", () => {
     JSON.parse(encodeRing(ringOf(racksOf([2]), ["a0-0", "a0-1", "a0-0", "a0-1"])));
   test("is readable", () => {
     expect(parts()).toEqual({
-      ...{ format: 1, epoch: 1, strategy: "fixed-partitions" },
+      format: 1,
+      epoch: 1,
+      strategy: "fixed-partitions",
       nodes: [
         { id: "a0-0", capacity: 1, rack: "rack0", dc: "a" },
         { id: "a0-1", capacity: 1, rack: "rack0", dc: "a" },

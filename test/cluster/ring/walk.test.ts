@@ -19,7 +19,9 @@ function ringOfTokens(tokens: readonly Token[]): Ring {
   const nodes = [...new Set(rising.map(({ node }) => node))];
   const ids = nodes.map(({ id }) => id).sort();
   return new Ring({
-    ...{ epoch: 1, strategy: "random-tokens", nodes },
+    epoch: 1,
+    strategy: "random-tokens",
+    nodes,
     tokens: Uint32Array.from(rising, ({ token }) => token),
     owners: Uint16Array.from(rising, ({ node }) => ids.indexOf(node.id)),
   });

@@ -21,16 +21,24 @@ export async function startAlone(
 ): Promise<NodeProcess> {
   const config = parseNodeConfig(
     JSON.stringify({
-      ...{ id: "n1", listen: "127.0.0.1:0", dir, engine: "memory" },
+      id: "n1",
+      listen: "127.0.0.1:0",
+      dir,
+      engine: "memory",
       nodes: [{ id: "n1", address: "127.0.0.1:1" }],
       keyspaces: [{ name: "data", replicas: { dc1: 1 }, durability: "os" }],
       ...changes,
     }),
   );
   return NodeProcess.start({
-    ...{ config, engine: await loadEngine("memory"), turns: systemTimer },
-    ...{ runtime: realWorld("n1", WORLD), ringRandom: new Random(1) },
-    ...{ onEvent: () => {}, warn: () => {}, onDrain: () => {} },
+    config,
+    engine: await loadEngine("memory"),
+    turns: systemTimer,
+    runtime: realWorld("n1", WORLD),
+    ringRandom: new Random(1),
+    onEvent: () => {},
+    warn: () => {},
+    onDrain: () => {},
     ...(signal && { signal }),
     onFailure: (error) => {
       throw error;

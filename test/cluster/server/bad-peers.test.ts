@@ -52,12 +52,10 @@ async function open(identity?: Identity, connectionsMax = CONNECTIONS_MAX): Prom
   timers = new HandTimers();
   refusals = [];
   server = new GrpcServer({
-    ...{
-      access: new Access(undefined, false),
-      timers,
-      connectionsMax,
-      messageBytesMax: MESSAGE_BYTES_MAX,
-    },
+    access: new Access(undefined, false),
+    timers,
+    connectionsMax,
+    messageBytesMax: MESSAGE_BYTES_MAX,
     ...(identity === undefined ? {} : { identity }),
     onRefused: (_, why) => refusals.push(why),
   });

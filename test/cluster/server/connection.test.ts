@@ -28,7 +28,9 @@ let calls = 0;
 beforeEach(async () => {
   calls = 0;
   server = new GrpcServer({
-    ...{ access: new Access(undefined, false), connectionsMax: 10, messageBytesMax: 1e9 },
+    access: new Access(undefined, false),
+    connectionsMax: 10,
+    messageBytesMax: 1e9,
     timers: { after: () => () => {} },
     onRefused: () => {},
   });

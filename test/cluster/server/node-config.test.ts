@@ -27,7 +27,11 @@ function why(text: string, environment = {}): string {
 describe("the settings of a node", () => {
   test("are few, and the rest has values that are documented", () => {
     expect(parseNodeConfig(WHOLE)).toMatchObject({
-      ...{ cluster: "ringbench", engine: "lsm", dc: "dc1", capacity: 1, requestsMax: 4096 },
+      cluster: "ringbench",
+      engine: "lsm",
+      dc: "dc1",
+      capacity: 1,
+      requestsMax: 4096,
       nodes: [{ id: "n1", address: "127.0.0.1:7101", dc: "dc1", capacity: 1 }],
     });
   });

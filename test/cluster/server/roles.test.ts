@@ -23,16 +23,26 @@ const tokenOf = (role: string): string => `token-of-the-role-${role}`;
 /** Written down apart from the code: who may do the least that each asks for. */
 const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   KeyValue: {
-    ...{ Get: "read", Scan: "read", Put: "write", Delete: "write", CompareAndSet: "write" },
-    ...{ Batch: "write", Session: "write" },
+    Get: "read",
+    Scan: "read",
+    Put: "write",
+    Delete: "write",
+    CompareAndSet: "write",
+    Batch: "write",
+    Session: "write",
   },
   Admin: {
-    ...{ Status: "read", Ring: "read", Change: "admin", Repair: "admin", Snapshot: "admin" },
-    ...{ Drain: "admin" },
+    Status: "read",
+    Ring: "read",
+    Change: "admin",
+    Repair: "admin",
+    Snapshot: "admin",
+    Drain: "admin",
   },
 };
 const REQUESTS: Readonly<Record<string, object>> = {
-  ...{ Get: { key: Buffer.from("k") }, Put: { key: Buffer.from("k"), value: Buffer.from("v") } },
+  Get: { key: Buffer.from("k") },
+  Put: { key: Buffer.from("k"), value: Buffer.from("v") },
   Delete: { key: Buffer.from("k") },
 };
 

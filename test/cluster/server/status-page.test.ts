@@ -59,7 +59,11 @@ test("the page is there where the program is in a folder with a blank", async ()
   const http = `127.0.0.1:${await freePort()}`;
   const config = path.join(home, "n1.json");
   const settings = {
-    ...{ id: "n1", listen: "127.0.0.1:0", http, dir: path.join(dir, "n1"), engine: "memory" },
+    id: "n1",
+    listen: "127.0.0.1:0",
+    http,
+    dir: path.join(dir, "n1"),
+    engine: "memory",
     nodes: [{ id: "n1", address: "127.0.0.1:1" }],
     keyspaces: [{ name: "data", replicas: { dc1: 1 }, durability: "os" }],
   };

@@ -17,7 +17,8 @@ const seen: Record<string, string> = {};
 async function compare(scenario: Scenario): Promise<void> {
   const ofSeeds = new Set<string>();
   const { digest } = await runScenario(scenario, {
-    ...{ seeds: upTo(3), minutes: 0.1 },
+    seeds: upTo(3),
+    minutes: 0.1,
     onSeed: (_seed, outcome) => ofSeeds.add(outcome.digest),
   });
   expect(ofSeeds.size, "each seed has a digest of its own").toBe(3);

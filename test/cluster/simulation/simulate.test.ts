@@ -46,7 +46,9 @@ test("a signal that came while judges were at work is heard before the next seed
     },
   };
   const { seeds } = await runScenario(scenario, {
-    ...{ seeds: [7, 8, 9], minutes: 0.02, isInterrupted: () => isHeard },
+    seeds: [7, 8, 9],
+    minutes: 0.02,
+    isInterrupted: () => isHeard,
     randomOf: (seed) => {
       begun.add(seed);
       return new Random(seed);

@@ -141,11 +141,19 @@ test("bounds of bytes hold, so that no message writes beyond its piece", () => {
     { ...plain, ...head, values: entry.values },
     { ...head, kind: Kind.manyAnswer, entries: [{ ...entry, error: failure }, entry], next: value },
     {
-      ...{ kind: Kind.scanPartAnswer, number: max, status: 0, hasMore: true },
-      ...{ keys: entry.values, versions: entry.values },
+      kind: Kind.scanPartAnswer,
+      number: max,
+      status: 0,
+      hasMore: true,
+      keys: entry.values,
+      versions: entry.values,
     },
     {
-      ...{ ...replicaAsked, kind: Kind.scanPart, from: value, to: value, limit: max },
+      ...replicaAsked,
+      kind: Kind.scanPart,
+      from: value,
+      to: value,
+      limit: max,
       vnodes: new Array<number>(500).fill(max),
     },
   ];
@@ -163,12 +171,13 @@ test("the example in the description is what it says", () => {
   const source = fs.readFileSync(fileURLToPath(file), "utf8");
   const example = /For example `([0-9a-f ]+)` in hexadecimal/.exec(source)![1]!;
   const message: Message = {
-    ...{ kind: Kind.merge, number: 300, epoch: 3, keyspace: "u" },
-    ...{
-      key: Uint8Array.of(0x68, 0x69),
-      versions: Uint8Array.of(1, 0, 255),
-      standsInFor: undefined,
-    },
+    kind: Kind.merge,
+    number: 300,
+    epoch: 3,
+    keyspace: "u",
+    key: Uint8Array.of(0x68, 0x69),
+    versions: Uint8Array.of(1, 0, 255),
+    standsInFor: undefined,
   };
   const bytes = bytesOf(example);
   expect(comparable(decodeMessage(bytes))).toEqual(comparable(message));

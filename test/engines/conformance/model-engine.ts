@@ -224,7 +224,7 @@ export class ModelEngine implements Engine {
 
   stats(): EngineStats {
     const stats = { keys: this.#state.size, userBytesWritten: this.#userBytesWritten };
-    if (this.#bug === "stats has a word of its own") return { ...stats, ...{ tables: 3 } };
+    if (this.#bug === "stats has a word of its own") return Object.assign(stats, { tables: 3 });
     if (this.#bug === "what is not known is 0") return { ...stats, diskBytes: 0 };
     return this.#bug === "a counter falls" ? { ...stats, syncs: 10 - this.#state.size } : stats;
   }

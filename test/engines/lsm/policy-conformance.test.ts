@@ -194,7 +194,12 @@ describe("the tree of keys finds what a wrong merge does", () => {
     tree.flush([put(3), remove(2)]);
     const groups = tree.version.levels[0]!.slice(first, end).map((table) => [table]);
     const plan: CompactionPlan = {
-      ...{ fromLevel: 0, toLevel, groups, older: [], isMove: false, splits: toLevel > 0 },
+      fromLevel: 0,
+      toLevel,
+      groups,
+      older: [],
+      isMove: false,
+      splits: toLevel > 0,
     };
     return tree.follow(plan);
   }

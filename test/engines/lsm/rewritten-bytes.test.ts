@@ -83,8 +83,12 @@ class PlainStore {
   #write(keys: Uint32Array, maxSequence: number): Table {
     this.bytesWritten += keys.length;
     const facts = {
-      ...{ id: ++this.#lastId, sizeBytes: keys.length, maxSequence, valueUses: [] },
-      ...{ smallest: keyOf(keys[0]!), largest: keyOf(keys.at(-1)!) },
+      id: ++this.#lastId,
+      sizeBytes: keys.length,
+      maxSequence,
+      valueUses: [],
+      smallest: keyOf(keys[0]!),
+      largest: keyOf(keys.at(-1)!),
     };
     const table = { facts, keyCopies: facts, references: 0, deletesSkipped: 0 } as unknown as Table;
     this.#keys.set(table, keys);
@@ -144,8 +148,11 @@ describe("compactions", () => {
     "end, and rewrite bytes a bounded number of times: $policy, trigger $level0Trigger",
     ({ policy, level0Trigger }) => {
       const settings: PlanSettings = {
-        ...{ policy: knownPolicy(policy)!, level0Trigger, levelBaseBytes: LEVEL_BASE_KEYS },
-        ...{ sizeRatio: 10, memtableBytes: MEMTABLE_KEYS },
+        policy: knownPolicy(policy)!,
+        level0Trigger,
+        levelBaseBytes: LEVEL_BASE_KEYS,
+        sizeRatio: 10,
+        memtableBytes: MEMTABLE_KEYS,
       };
       for (const [kind, { keysMax, isEven }] of Object.entries(LOADS)) {
         const random = seeded(level0Trigger);

@@ -36,8 +36,12 @@ async function withStore(
   });
   await inTempDir(async (dir) => {
     const engine = await openTiny(nodeFileSystem, {
-      ...{ dir: path.join(dir, "store"), background: "worker", writeGrouping: "tick" },
-      ...{ cacheBytes: 16 * MIB, settings: { memtableBytes: 4 * MIB }, ...options },
+      dir: path.join(dir, "store"),
+      background: "worker",
+      writeGrouping: "tick",
+      cacheBytes: 16 * MIB,
+      settings: { memtableBytes: 4 * MIB },
+      ...options,
     });
     const write = async (mib: number): Promise<void> => {
       for (let i = 0; i < 16 * mib; i++) await engine.put(bytes(`key ${i}`), VALUE);

@@ -52,7 +52,10 @@ describe("a policy of the user", () => {
     expect(countOf(engine)).toBe(744);
     const { seen } = globalThis as unknown as { seen: Record<string, object> };
     expect(seen.settings).toEqual({
-      ...{ sizeRatio: 10, memtableBytes: 65_536, level0Trigger: 2, levelBaseBytes: 4096 },
+      sizeRatio: 10,
+      memtableBytes: 65_536,
+      level0Trigger: 2,
+      levelBaseBytes: 4096,
     });
     expect(seen.table).toMatchObject({ keys: 63, deletes: 0, age: 0 });
     await engine.close();

@@ -39,7 +39,9 @@ const LIVES = [300, 1300];
 
 const OWN: readonly Case[] = OWN_ENGINES.flatMap((module) =>
   (["memory", "os"] as const).map((durability) => ({
-    ...{ engine: module.name, durability, settings: smallFiles(module) },
+    engine: module.name,
+    durability,
+    settings: smallFiles(module),
     lives: isNightly ? [400, 600] : [200, 300],
   })),
 );
@@ -127,7 +129,9 @@ function drawLosses(dir: string, events: readonly DiskEvent[], one: Case): Loss[
     const left = path.join(dir, `loss-${seed}`);
     const files = filesAfterPowerLoss(withSyncedLists(events.slice(0, end)), random);
     const store = {
-      ...{ dir: path.join(left, "store"), acknowledged, promisesNothing: false },
+      dir: path.join(left, "store"),
+      acknowledged,
+      promisesNothing: false,
       overrides: { durability: one.durability },
       mayHaveHoles: one.mayHaveHoles ?? false,
       at: `seed ${seed}, power lost after ${end} of ${events.length} events`,

@@ -29,7 +29,12 @@ test.each(["hashlog", "memory", "lsm"] as const)("%s: keys of a growing store", 
     const stop = new Int32Array(new SharedArrayBuffer(4));
     const handle = engine.share!();
     const workerData: FollowerData = {
-      ...{ engine: name, handle, keys: KEYS, seed: 2, versions, stop },
+      engine: name,
+      handle,
+      keys: KEYS,
+      seed: 2,
+      versions,
+      stop,
     };
     const worker = new Worker(FOLLOWER, { workerData, trackUnmanagedFds: false });
     expect(await once(worker, "message")).toEqual(["open"]);

@@ -57,7 +57,9 @@ describe("compare", () => {
     const a = new Map([...toSamples([200, 400, 100])].filter(([run]) => run !== 2));
     expect(compare(a, toSamples([100, 9, 50]))).toMatchObject({ ratio: 2, runs: 2 });
     expect(compareValues([200], [100])).toEqual({
-      ...{ verdict: "inconclusive", ratio: 2, runs: 1 },
+      verdict: "inconclusive",
+      ratio: 2,
+      runs: 1,
       interval: [0, Number.POSITIVE_INFINITY],
     });
   });

@@ -72,7 +72,9 @@ describe("merging events", () => {
 
   test("of details the one that all have stays", () => {
     const of = (startMs: number, detail: string) => ({
-      ...{ kind: "stall", startMs, endMs: startMs + 1 },
+      kind: "stall",
+      startMs,
+      endMs: startMs + 1,
       detail,
     });
     expect(mergeEvents([of(0, "debt"), of(1, "debt")], 1)[0]!.detail).toBe("debt");

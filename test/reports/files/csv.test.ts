@@ -48,8 +48,10 @@ describe("rows.csv", () => {
   test("what it cost, an operation; a figure that the system does not tell is empty", () => {
     const row = makeRow();
     expect(rows([row])[1]).toMatchObject({
-      ...{ cpuNsPerOperation: "2500", peakSharedBytes: String(60 * 2 ** 20) },
-      ...{ deviceBytesReadPerOperation: "0", deviceBytesWrittenPerOperation: "4096" },
+      cpuNsPerOperation: "2500",
+      peakSharedBytes: String(60 * 2 ** 20),
+      deviceBytesReadPerOperation: "0",
+      deviceBytesWrittenPerOperation: "4096",
       deviceWriteAmplification: "4",
     });
     const idle = { ...row, operations: 0, costs: { ...row.costs!, userBytesWritten: 0 } };
@@ -77,11 +79,20 @@ describe("rows.csv", () => {
     const failed = makeQuorumRow({ r: 2, w: 2, over: { failure: "CLUSTER_TIMEOUT: none" } });
     const lines = rows([judged, failed]);
     expect(lines[0]).toMatchObject({
-      ...{ target: "sim", clusterLatency: "wan", factorSkew: "zipf", factorR: "1", factorW: "" },
-      ...{ faults: "kill of=n1,n2 atMs=5000 forMs=10000; slow of=n3 atMs=7000" },
-      ...{ availability: "0.985", judgedReads: "100000", judgedStaleReads: "2000" },
-      ...{ staleFraction: "0.02", predictedStaleFraction: "0.021", judgedLostUpdates: "0" },
-      ...{ staleFractionLow: String(judged.staleness!.interval[0]), behindP99Ms: "31" },
+      target: "sim",
+      clusterLatency: "wan",
+      factorSkew: "zipf",
+      factorR: "1",
+      factorW: "",
+      faults: "kill of=n1,n2 atMs=5000 forMs=10000; slow of=n3 atMs=7000",
+      availability: "0.985",
+      judgedReads: "100000",
+      judgedStaleReads: "2000",
+      staleFraction: "0.02",
+      predictedStaleFraction: "0.021",
+      judgedLostUpdates: "0",
+      staleFractionLow: String(judged.staleness!.interval[0]),
+      behindP99Ms: "31",
       failure: "",
     });
     expect(lines.at(-1)).toMatchObject({ factorR: "2", failure: "CLUSTER_TIMEOUT: none" });
@@ -163,7 +174,9 @@ describe("medians.csv", () => {
     const [line] = parseCsv(mediansCsv([makeResult(list)], ["label"]));
     const p99s = list.map(({ latencyNs }) => latencyNs!.p99);
     expect(line).toMatchObject({
-      ...{ opsPerSec: "20", lowestOpsPerSec: "10", highestOpsPerSec: "30" },
+      opsPerSec: "20",
+      lowestOpsPerSec: "10",
+      highestOpsPerSec: "30",
       lowestServiceP99Ns: String(Math.min(...p99s)),
       highestServiceP99Ns: String(Math.max(...p99s)),
       highestResponseP99Ns: "",
@@ -186,7 +199,10 @@ describe("medians.csv", () => {
       ),
     );
     expect(lines[0]).toMatchObject({
-      ...{ result: "label", opsPerSec: "10", staleFraction: "0.05", factorR: "1" },
+      result: "label",
+      opsPerSec: "10",
+      staleFraction: "0.05",
+      factorR: "1",
       staleFractionLow: String(runs[0]!.staleness!.interval[0]),
       staleFractionHigh: String(runs[2]!.staleness!.interval[1]),
     });
@@ -207,10 +223,21 @@ describe("events.csv and samples.csv", () => {
     const lines = parseCsv(eventsCsv([makeResult([row, makeRow({ run: 2 })])], ["label"]));
     expect(lines).toHaveLength(3);
     expect(lines[0]).toEqual({
-      ...{ result: "label", engine: "hashlog", benchmark: "workloada", run: "1" },
-      ...{ durability: "os", concurrency: "8", kind: "flush", startMs: "-2.5", endMs: "4" },
-      ...{ busyMs: "6.5", count: "1", bytes: "100", detail: "'=memory" },
-      ...{ setting: "hashlog", conditions: "" },
+      result: "label",
+      engine: "hashlog",
+      benchmark: "workloada",
+      run: "1",
+      durability: "os",
+      concurrency: "8",
+      kind: "flush",
+      startMs: "-2.5",
+      endMs: "4",
+      busyMs: "6.5",
+      count: "1",
+      bytes: "100",
+      detail: "'=memory",
+      setting: "hashlog",
+      conditions: "",
     });
     expect(lines[1]).toMatchObject({ kind: "stall", count: "7", busyMs: "14", bytes: "" });
     expect(lines[2]).toMatchObject({ kind: "compaction", endMs: "", busyMs: "", count: "1" });

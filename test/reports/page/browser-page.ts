@@ -80,7 +80,8 @@ export function reportPages(executable: string | undefined): ReportPages {
     get requests() {
       return requests;
     },
-    ...{ load, open },
+    load,
+    open,
   };
 }
 

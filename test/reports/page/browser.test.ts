@@ -189,8 +189,12 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     const rows = names.map((name) => ({ ...name, ...figures, ...sizes }));
     const measured = names.map(({ engine }) => makeRow({ engine, benchmark: "mix" }));
     const mix = {
-      ...{ answer: { engines: ["hashlog"], text: "Take hashlog." }, rows, starts: 4 },
-      ...{ pairs: [], equal: [], undecided: [["hashlog", "lmdb"]] as [string, string][] },
+      answer: { engines: ["hashlog"], text: "Take hashlog." },
+      rows,
+      starts: 4,
+      pairs: [],
+      equal: [],
+      undecided: [["hashlog", "lmdb"]] as [string, string][],
     };
     await pages.load([makeResult(measured, { choices: { mix } })]);
     await pages.page.setViewportSize({ width: 390, height: 800 });

@@ -3,7 +3,11 @@ import type { Choice } from "../../../reports/model/choice.ts";
 import { memorySections } from "../../../reports/page/memory-section.ts";
 
 const CHOICE: Choice = {
-  ...{ answer: { engines: ["lsm"], text: "" }, rows: [], pairs: [], equal: [], undecided: [] },
+  answer: { engines: ["lsm"], text: "" },
+  rows: [],
+  pairs: [],
+  equal: [],
+  undecided: [],
   starts: 4,
 };
 const point = (

@@ -256,7 +256,10 @@ describe("the report", () => {
 
   test("engine figures: hits and misses, filters, levels, where they are known", () => {
     const stats = {
-      ...{ filterChecks: 1000, filterFalsePositives: 9, hitLatencyNs: 340, missLatencyNs: 5200 },
+      filterChecks: 1000,
+      filterFalsePositives: 9,
+      hitLatencyNs: 340,
+      missLatencyNs: 5200,
       levels: [{ files: 4, bytes: 8192 }, { files: 0 }, { files: 9, bytes: 1024 }],
     };
     const text = reportHtml([makeResult([makeRow({ over: { stats } })])]).replaceAll("\u202f", " ");
@@ -269,7 +272,9 @@ describe("the report", () => {
   test("a store that keeps up with its compactions has its model beside it, or why not", () => {
     const stats = {
       bytesWritten: { table: 100, compaction: 1130 },
-      ...{ filterNegatives: 990, filterFalsePositives: 10, spaceAmplification: 1.12 },
+      filterNegatives: 990,
+      filterFalsePositives: 10,
+      spaceAmplification: 1.12,
     };
     const model = { tableWriteAmplification: 12.4, spaceAmplification: 1.1, falseReads: 0.0096 };
     const figuresOf = (row: Row) => {

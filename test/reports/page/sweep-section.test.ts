@@ -23,8 +23,10 @@ test("medians are points, with the range of the repeats, and gaps say why", () =
   const shown = chart!.views[chart!.choices[0]!.initial]!.map((index) => chart!.series[index]);
   expect(shown).toEqual([
     expect.objectContaining({
-      ...{ label: "hashlog", points: [64, 20, 256, 0, 4096, 7] },
-      ...{ ranges: [10, 30, 0, 0, 7, 7], gapsAt: [1] },
+      label: "hashlog",
+      points: [64, 20, 256, 0, 4096, 7],
+      ranges: [10, 30, 0, 0, 7, 7],
+      gapsAt: [1],
     }),
   ]);
   expect(chart!.xScale).toMatchObject({ isLog: true, ticks: [64, 256, 4096] });
@@ -34,7 +36,11 @@ test("medians are points, with the range of the repeats, and gaps say why", () =
 test("at given rates latency comes first, and evenly spaced values have an even axis", () => {
   const rows = [100, 200, 300].map((ratePerSec) => {
     const loop: Loop = {
-      ...{ kind: "open", arrivals: "constant", ratePerSec, clients: 8, invalid: false },
+      kind: "open",
+      arrivals: "constant",
+      ratePerSec,
+      clients: 8,
+      invalid: false,
     };
     return makeRow({ loop, intervals: 2 });
   });
@@ -48,7 +54,11 @@ test("at given rates latency comes first, and evenly spaced values have an even 
 test("at given rates without latencies, the rate is shown", () => {
   const rows = [1, 2, 4].map((ratePerSec) => {
     const loop: Loop = {
-      ...{ kind: "open", arrivals: "constant", ratePerSec, clients: 8, invalid: false },
+      kind: "open",
+      arrivals: "constant",
+      ratePerSec,
+      clients: 8,
+      invalid: false,
     };
     const { latencyNs: _, ...row } = makeRow({ loop, intervals: 2 });
     return { ...row, perOperation: [] };

@@ -13,7 +13,11 @@ function setsOf(rows: readonly Row[]) {
 
 describe("how much of its results a page holds", () => {
   const detail: Detail = {
-    ...{ everyRun: false, pointsMax: 2, marksMax: 1, listedMax: 0, charts: "all" },
+    everyRun: false,
+    pointsMax: 2,
+    marksMax: 1,
+    listedMax: 0,
+    charts: "all",
   };
 
   test("a small result has all of it, and nothing is said", () => {

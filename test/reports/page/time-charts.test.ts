@@ -135,7 +135,9 @@ describe("events under the charts over time", () => {
           details: [""],
         },
         {
-          ...{ label: "hashlog flush", kind: "flush", details: ["memory", ""] },
+          label: "hashlog flush",
+          kind: "flush",
+          details: ["memory", ""],
           marks: [0, 1.5, 1, 2000, 64, 3, 3.25, 1, 250, -1],
         },
       ],

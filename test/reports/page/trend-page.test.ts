@@ -5,7 +5,9 @@ import { reportPages } from "./browser-page.ts";
 
 const HOSTILE = "</script><script>alert(1)</script>";
 const SLOWER: FigureTrend = {
-  ...{ name: "lsm readrandom opsPerSec", y: "rate", caption: "regressed" },
+  name: "lsm readrandom opsPerSec",
+  y: "rate",
+  caption: "regressed",
   points: [100, 101, 99, 80, 81, 79].map((value, i) => ({ commit: `commit${i}`, value })),
   levels: [
     { from: 0, mean: 100 },

@@ -6,8 +6,16 @@ import { faultText, verdictOf } from "../../../reports/text/fault-text.ts";
 
 const counts = { detected: 0, recovered: 0, prefix: 0, wrongValue: 0, missingKey: 0 };
 const row: FaultRow = {
-  ...{ engine: "x", engineVersion: "1", durability: "os", fault: "full disk", cases: 0 },
-  ...{ ...counts, resurrected: 0, crash: 0, hang: 0, note: "not tried: why" },
+  engine: "x",
+  engineVersion: "1",
+  durability: "os",
+  fault: "full disk",
+  cases: 0,
+  ...counts,
+  resurrected: 0,
+  crash: 0,
+  hang: 0,
+  note: "not tried: why",
 };
 
 test("a row without cases says why", () => {

@@ -7,9 +7,16 @@ import { reportWarnings } from "../../../reports/text/warnings.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 const SEEN: Staleness = {
-  ...{ reads: 2000, staleReads: 0, interval: [0, 0.002], versionsBehindMax: 0 },
-  ...{ writes: 1000, writesMissed: 0, lostUpdates: 0, gone: 0 },
-  ...{ ownWritesMissed: 0, readsGoneBack: 0 },
+  reads: 2000,
+  staleReads: 0,
+  interval: [0, 0.002],
+  versionsBehindMax: 0,
+  writes: 1000,
+  writesMissed: 0,
+  lostUpdates: 0,
+  gone: 0,
+  ownWritesMissed: 0,
+  readsGoneBack: 0,
 };
 
 function judged(staleness: Partial<Staleness>) {

@@ -5,8 +5,11 @@ import { take } from "../operation.ts";
 import { countsOf, named } from "./patterns.ts";
 
 const CHURN = {
-  ...{ readproportion: "80", updateproportion: "5" },
-  ...{ insertproportion: "5", deleteproportion: "5", scanproportion: "5" },
+  readproportion: "80",
+  updateproportion: "5",
+  insertproportion: "5",
+  deleteproportion: "5",
+  scanproportion: "5",
 };
 
 test("operations come in the shares that were named", () => {

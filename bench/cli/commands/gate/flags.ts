@@ -39,8 +39,11 @@ import { mergeRepeatedFlags } from "../../flags/repeated-flags.ts";
 const HOW = "make one with `ringbench engines --repeat 10 --json`, or `ringbench run`";
 
 const EXITS: Readonly<Record<GateVerdict, Exit>> = {
-  ...{ regressed: Exit.bad, insufficient: Exit.cannotTell },
-  ...{ improved: Exit.ok, unchanged: Exit.ok, new: Exit.ok },
+  regressed: Exit.bad,
+  insufficient: Exit.cannotTell,
+  improved: Exit.ok,
+  unchanged: Exit.ok,
+  new: Exit.ok,
 };
 
 /** Verdicts by severity: the named one fails the gate, and so do those after it. */

@@ -25,12 +25,18 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
     ringbench: "ringbench",
   };
   const compilerOptions = {
-    ...{ target: "es2024", module: "nodenext", types: ["node"], strict: true, skipLibCheck: true },
+    target: "es2024",
+    module: "nodenext",
+    types: ["node"],
+    strict: true,
+    skipLibCheck: true,
     ...(isCompiled
       ? { rootDir: "src", outDir: "dist" }
       : {
-          ...{ noEmit: true, allowImportingTsExtensions: true },
-          ...{ erasableSyntaxOnly: true, verbatimModuleSyntax: true },
+          noEmit: true,
+          allowImportingTsExtensions: true,
+          erasableSyntaxOnly: true,
+          verbatimModuleSyntax: true,
         }),
   };
   const tools = ["typescript", "@types/node"];

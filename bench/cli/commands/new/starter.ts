@@ -76,7 +76,11 @@ export function packageFiles(options: PackageOptions, tarball: Tarball): Starter
   // In the order in which npm writes them.
   const packages = [...pinned, ["ringbench", `file:${vendored}`] as const].sort();
   const manifest = {
-    ...{ name, private: true, type, scripts, devDependencies: Object.fromEntries(packages) },
+    name,
+    private: true,
+    type,
+    scripts,
+    devDependencies: Object.fromEntries(packages),
     // From version 12 on, npm runs no other install scripts; that of `node` fetches the program.
     allowScripts: own.allowScripts,
   };

@@ -112,7 +112,13 @@ async function sim(context: CliContext, flags: SimFlags): Promise<Exit> {
   const shrinkAttemptsMax = parseCount("--shrink", flags.shrink, { min: 0, max: 1_000_000 });
   checkHistories(flags.histories, firstSeed, seeds);
   const task: SimTask = {
-    ...{ scenario: name, firstSeed, seeds, minutes, planted, kept, shrinkAttemptsMax },
+    scenario: name,
+    firstSeed,
+    seeds,
+    minutes,
+    planted,
+    kept,
+    shrinkAttemptsMax,
     histories: flags.histories,
     rowsMax: flags.out === undefined ? 0 : ROWS_MAX,
   };
@@ -339,8 +345,15 @@ function saveSimReport(
 ): Promise<string> {
   const { scenario, firstSeed, seeds, minutes, envelope, partial } = document;
   const result = makeResult({
-    ...{ kind: "sim", title: `Simulation: ${scenario}`, startedAtMs, argv: context.argv },
-    ...{ seed: firstSeed, environment: captureEnvironment(out), skipped: [], rows, partial },
+    kind: "sim",
+    title: `Simulation: ${scenario}`,
+    startedAtMs,
+    argv: context.argv,
+    seed: firstSeed,
+    environment: captureEnvironment(out),
+    skipped: [],
+    rows,
+    partial,
     config: { scenario, firstSeed, seeds, minutes, ...envelope },
   });
   return saveReport(out, result);

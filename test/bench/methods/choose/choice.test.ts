@@ -34,13 +34,21 @@ function engine(name: string, rates: readonly number[], given: Figures = {}): En
     const returns = { OK: rate - missed, NOT_FOUND: missed };
     const ms = settleNs / 1e6;
     const over: Partial<Row> = {
-      ...{ elapsedNs: 1e9, operations: rate, opsPerSec: rate, errors, stats, reopenMs: 5 },
+      elapsedNs: 1e9,
+      operations: rate,
+      opsPerSec: rate,
+      errors,
+      stats,
+      reopenMs: 5,
       ...(errors > 0 && { errorSamples: ["disk full"] }),
       ...(settleNs > 0 && { settled: { ms, opsPerSec: rate / (1 + ms / 1e3) } }),
       ...(leftBytes > 0 && { compactionLeftBytes: leftBytes }),
       perOperation: [{ ...perOperation[0]!, count: rate, returns }],
       intervals: course.map((count) => ({
-        ...{ ...intervals[0]!, durationMs: 100, warmup: false, operations: count },
+        ...intervals[0]!,
+        durationMs: 100,
+        warmup: false,
+        operations: count,
       })),
     };
     const row = makeRow({ engine: name, benchmark: "mix", run: i + 1, over });
@@ -109,7 +117,8 @@ test("an inconclusive pair has its ratio, and the starts and seconds that would 
   const near = engine("near", [104, 118, 106, 120]);
   const choice = choiceOf([SLOW, near], { ...SUBJECT, startSeconds: 7 });
   expect(choiceSchema.parse(choice)).toMatchObject({
-    ...{ method: METHOD_VERSION, undecided: [["slow", "near"]] },
+    method: METHOD_VERSION,
+    undecided: [["slow", "near"]],
     inconclusive: [{ ahead: "near", behind: "slow", ratio: expect.closeTo(1.112, 2) }],
   });
   const needed = "about 8 starts of each would decide (--seconds 60).";

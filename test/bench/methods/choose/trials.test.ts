@@ -20,8 +20,10 @@ import { createHost } from "../../../support/side-by-side.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-side-"));
 const CHURN = {
-  ...{ readproportion: "60", updateproportion: "10" },
-  ...{ insertproportion: "20", deleteproportion: "10" },
+  readproportion: "60",
+  updateproportion: "10",
+  insertproportion: "20",
+  deleteproportion: "10",
 };
 const OPTIONS: SideBySideOptions = {
   engines: [
@@ -32,7 +34,9 @@ const OPTIONS: SideBySideOptions = {
   workloads: [{ name: "mix", records: 500, valueBytes: 100, properties: CHURN }],
   shape: { warmupSeconds: 0.1, seconds: 0.2 },
   load: { clients: 4, offer: { kind: "closed" } },
-  ...{ durability: "os", cacheBytes: 2 ** 20, seed: 1 },
+  durability: "os",
+  cacheBytes: 2 ** 20,
+  seed: 1,
   dir,
   ...createHost(),
 };
@@ -78,7 +82,8 @@ test("the rows have the size of the folder and the time to reopen that the choic
 test("every start finds what two threads have inserted at different speeds", async () => {
   const properties = { readproportion: "50", insertproportion: "50", skew: "0" };
   const shared = new SideBySide({
-    ...{ ...OPTIONS, engines: [{ name: "shared", engine: "hashlog", settings: {} }] },
+    ...OPTIONS,
+    engines: [{ name: "shared", engine: "hashlog", settings: {} }],
     workloads: [{ name: "mix", records: 10, valueBytes: 100, properties }],
     // One thread has two of them, and the other one.
     load: { clients: 3, cores: 2, offer: { kind: "closed" } },
@@ -130,7 +135,8 @@ test("records that an earlier command has left are not loaded", async () => {
   const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isWorn: true };
   const shown: string[] = [];
   const later = new SideBySide({
-    ...{ ...OPTIONS, engines: [{ ...OPTIONS.engines[0]!, kept }] },
+    ...OPTIONS,
+    engines: [{ ...OPTIONS.engines[0]!, kept }],
     ...recordLabels(shown),
   });
   await later.load();

@@ -101,7 +101,8 @@ async function trialIn(world: World) {
     profiles: Object.entries(world.profiles).map(([name, settings]) => {
       return { name, why: `${name} may help`, settings };
     }),
-    ...{ workload: "mix", wishes: need === undefined ? [] : (parseWishes(need) as Wish[]) },
+    workload: "mix",
+    wishes: need === undefined ? [] : (parseWishes(need) as Wish[]),
     seconds: world.seconds ?? 120,
     signal: stop.signal,
     withStores,
@@ -219,7 +220,8 @@ test("a wide interval is inconclusive, and the answer says what would decide", a
 test("a proof without a gain does not rule out the other profiles", async () => {
   let starts = 0;
   const { tuning } = await trialIn({
-    ...{ profiles: { a: { a: true }, b: { b: true } }, noise: normal(0.001) },
+    profiles: { a: { a: true }, b: { b: true } },
+    noise: normal(0.001),
     behave: ({ a, b }, stage) => {
       if (b) return { factor: ++starts % 2 === 0 ? 1.08 : 0.96 };
       return { factor: a && stage === "profiles" ? 2 : 1 };
@@ -243,7 +245,8 @@ test.each<[string, Behaviour]>([
   ["it does not keep disk < 2 kB", { factor: 3, diskBytes: 5000 }],
 ])("a profile is out, with the reason: %s", async (reason, behaviour) => {
   const { tuning } = await trialIn({
-    ...{ profiles: EIGHT, need: "disk < 2 kB" },
+    profiles: EIGHT,
+    need: "disk < 2 kB",
     behave: ({ a, b }) => (a ? behaviour : { factor: b ? 1.5 : 1 }),
   });
   expect(chosenOf(tuning).settings).toEqual({ b: true });
@@ -279,7 +282,8 @@ test("winners that do not work together leave the fastest of them", async () => 
 
 test("where the defaults break a limit, a slower profile that keeps it is the answer", async () => {
   const { tuning } = await trialIn({
-    ...{ profiles: EIGHT, need: "disk < 2 kB" },
+    profiles: EIGHT,
+    need: "disk < 2 kB",
     behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
   });
   expect(tuningAnswer(tuning)).toMatch(/^Take e a=true\. The defaults do not keep disk < 2 kB\./);

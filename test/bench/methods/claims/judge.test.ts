@@ -18,9 +18,19 @@ interface Asked {
 
 function rowOf({ engine = "lsm", benchmark = "workloada", run = 1, factors }: Asked, more: object) {
   return {
-    ...{ engine, benchmark, run, operations: 1000, opsPerSec: 1000, errors: 0, stats: {} },
-    ...{ records: 1000, valueBytes: 100, partial: false, ...(factors && { factors }) },
-    ...{ loop: { kind: "closed", clients: 1 }, perOperation: [] },
+    engine,
+    benchmark,
+    run,
+    operations: 1000,
+    opsPerSec: 1000,
+    errors: 0,
+    stats: {},
+    records: 1000,
+    valueBytes: 100,
+    partial: false,
+    ...(factors && { factors }),
+    loop: { kind: "closed", clients: 1 },
+    perOperation: [],
     ...more,
   } as unknown as Row;
 }

@@ -37,8 +37,16 @@ test("stale reads of an engine alone are refused before it runs", async () => {
 /** A run in virtual time for each number of stale reads. */
 function resultWith(...staleReads: readonly number[]) {
   const rows = staleReads.map((stale, i) => ({
-    ...{ engine: "memory", benchmark: "write-read", run: 1, target: "sim", factors: { r: i + 1 } },
-    ...{ operations: 10_000, opsPerSec: 1000, errors: 0, stats: {}, partial: false },
+    engine: "memory",
+    benchmark: "write-read",
+    run: 1,
+    target: "sim",
+    factors: { r: i + 1 },
+    operations: 10_000,
+    opsPerSec: 1000,
+    errors: 0,
+    stats: {},
+    partial: false,
     staleness: { reads: 10_000, staleReads: stale },
   }));
   return makeResult(

@@ -24,10 +24,26 @@ function rowOf({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1
       ? ({ kind: "closed", clients } as const)
       : ({ ...offer, clients, invalid: false } as const);
   return {
-    ...{ engine: "fake", engineVersion: "1", benchmark: workload.name, run: repeat, loop },
-    ...{ durability: "os", records: 1, operations: 10, concurrency: clients, valueBytes: 1 },
-    ...{ cacheBytes: 0, elapsedNs: 1e9, opsPerSec: seed, errors: 0, partial: false, notes: [] },
-    ...{ warmup: { operations: 0, ms: 0 }, perOperation: [], intervals: [], stats: {} },
+    engine: "fake",
+    engineVersion: "1",
+    benchmark: workload.name,
+    run: repeat,
+    loop,
+    durability: "os",
+    records: 1,
+    operations: 10,
+    concurrency: clients,
+    valueBytes: 1,
+    cacheBytes: 0,
+    elapsedNs: 1e9,
+    opsPerSec: seed,
+    errors: 0,
+    partial: false,
+    notes: [],
+    warmup: { operations: 0, ms: 0 },
+    perOperation: [],
+    intervals: [],
+    stats: {},
     latencyNs: { mean: 1, p50: 1, p95: 1, p99: p99Ns, p999: p99Ns, max: p99Ns },
   };
 }
@@ -66,7 +82,8 @@ async function start({ plan, disk, execute, ...options }: Start) {
 
 test("rows are in the order of the file, each with what tells it from the others", async () => {
   const { rows, partial } = await start({
-    ...{ plan: await planned(...FILE), disk: new MemoryDisk() },
+    plan: await planned(...FILE),
+    disk: new MemoryDisk(),
     execute: async (run) => rowOf(run),
   });
   expect(partial).toBe(false);
@@ -97,7 +114,8 @@ test("interrupted and started again it gives the rows of an uninterrupted one", 
     expect(first.rows.length).toBe(Math.min(stopAt + 1, plan.runs.length));
     const again: number[] = [];
     const second = await start({
-      ...{ plan, disk },
+      plan,
+      disk,
       execute: async (run) => {
         again.push(run.index);
         return rowOf(run);
@@ -134,7 +152,8 @@ test("a run that fails is a row that says why; the others run, and it is tried a
   const disk = new MemoryDisk();
   const bad = plan.runs[2]!.index;
   const { rows, partial } = await start({
-    ...{ plan, disk },
+    plan,
+    disk,
     execute: async (run) => {
       if (run.index === bad) throw new Error("no port\nis free");
       return rowOf(run);
@@ -147,7 +166,8 @@ test("a run that fails is a row that says why; the others run, and it is tried a
   expect(rows[bad]).toMatchObject({ operations: 0, factors: plan.runs[2]!.factors });
   const ran: number[] = [];
   const again = await start({
-    ...{ plan, disk },
+    plan,
+    disk,
     execute: async (run) => {
       ran.push(run.index);
       return rowOf(run);
@@ -184,7 +204,8 @@ test("a row that cannot be kept ends the experiment, and says so", async () => {
   const plan = await planned(...FILE);
   let ran = 0;
   const { rows, partial, failure } = await start({
-    ...{ plan, disk },
+    plan,
+    disk,
     execute: async (run) => {
       if (++ran === 2) disk.capacityBytes = 0;
       return rowOf(run);

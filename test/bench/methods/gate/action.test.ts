@@ -104,9 +104,15 @@ function runAction(event: Event, given: Readonly<Record<string, string>>) {
       encoding: "utf8",
       env: {
         ...process.env,
-        ...{ GITHUB_ACTIONS: "true", GITHUB_ACTION_PATH: ROOT, RUNNER_TEMP: room },
-        ...{ GITHUB_OUTPUT: output, GITHUB_STEP_SUMMARY: summary, GITHUB_EVENT_PATH: eventFile },
-        ...{ GITHUB_EVENT_NAME: EVENT_NAME, GITHUB_REF: REF, GITHUB_SHA: SHA },
+        GITHUB_ACTIONS: "true",
+        GITHUB_ACTION_PATH: ROOT,
+        RUNNER_TEMP: room,
+        GITHUB_OUTPUT: output,
+        GITHUB_STEP_SUMMARY: summary,
+        GITHUB_EVENT_PATH: eventFile,
+        GITHUB_EVENT_NAME: EVENT_NAME,
+        GITHUB_REF: REF,
+        GITHUB_SHA: SHA,
         ...Object.fromEntries(own),
       },
     });
@@ -141,7 +147,8 @@ test("an engine comes to a repository, and is changed", () => {
   const added = commit("an engine", PROJECT);
   const request = runAction(requestFor(empty), inputs);
   expect(request, "a pull request that brings the engine").toMatchObject({
-    ...{ status: 0, verdict: "verdict=new" },
+    status: 0,
+    verdict: "verdict=new",
     summary: expect.stringContaining("new: tiny fillrandom opsPerSec"),
   });
 
@@ -151,7 +158,8 @@ test("an engine comes to a repository, and is changed", () => {
   const limit = { ...inputs, metrics: "opsPerSec > 1" };
   const push = runAction({ EVENT_NAME: "push", payload: { before: ZEROS } }, limit);
   expect(push, "the first push of a branch").toMatchObject({
-    ...{ status: 0, verdict: "verdict=unchanged" },
+    status: 0,
+    verdict: "verdict=unchanged",
     log: expect.stringContaining(`base is ${added}, where head left origin/main`),
   });
   // Head is built by now. Base is not, and an engine that looks new each time would always pass.
@@ -159,7 +167,8 @@ test("an engine comes to a repository, and is changed", () => {
   for (const event of [{}, forced]) {
     const unbuilt = runAction(event, { ...limit, build: "" });
     expect(unbuilt, "by hand, and pushed by force").toMatchObject({
-      ...{ status: 70, verdict: "" },
+      status: 70,
+      verdict: "",
       log: expect.stringMatching(`base is ${added}, [^]*no ./dist/mine.js .*--build`),
     });
   }
@@ -210,7 +219,8 @@ test("pull_request_target fails on the default branch, and a merge group has its
   expect(
     runAction({ EVENT_NAME: "pull_request_target", SHA: main, payload }, { build: "false" }),
   ).toMatchObject({
-    ...{ status: 64, verdict: "" },
+    status: 64,
+    verdict: "",
     log: expect.stringContaining(`head is neither ${SHA!.slice(0, 10)}`),
   });
 
@@ -222,14 +232,17 @@ test("pull_request_target fails on the default branch, and a merge group has its
   git("fetch", "--quiet", "--depth=1", "origin", "queue");
   git("switch", "--quiet", "--detach", "FETCH_HEAD");
   const group: Event = {
-    ...{ EVENT_NAME: "merge_group", REF: "refs/heads/gh-readonly-queue/main/pr-7", SHA: SHA! },
+    EVENT_NAME: "merge_group",
+    REF: "refs/heads/gh-readonly-queue/main/pr-7",
+    SHA: SHA!,
     payload: { merge_group: { base_sha: ahead } },
   };
   const engine = path.join(ROOT, "docs/examples/tiny-engine.ts");
   const command = COMMAND.replace("./dist/mine.js", engine);
   const limit = { ...inputs, build: "", command, metrics: "opsPerSec > 1" };
   expect(runAction(group, limit)).toMatchObject({
-    ...{ status: 0, verdict: "verdict=unchanged" },
+    status: 0,
+    verdict: "verdict=unchanged",
     log: expect.stringContaining(`base is ${ahead}, the parent of the merge group`),
   });
 });

@@ -15,8 +15,11 @@ import { normal } from "./noise.ts";
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 const OURS: ChangePointSettings = {
-  ...{ windowLength: 50, maxP: 0.0001, minMagnitude: 0.05 },
-  ...{ minSegment: 3, likeOtava: false },
+  windowLength: 50,
+  maxP: 0.0001,
+  minMagnitude: 0.05,
+  minSegment: 3,
+  likeOtava: false,
 };
 const OTAVA = { ...OURS, maxP: 0.001, minMagnitude: 0, minSegment: 1, likeOtava: true };
 /** Values before the change, and how long it is looked for after it. */
@@ -63,12 +66,14 @@ function alarmRate(values: Values, count: number, settings: ChangePointSettings)
 
 function metricOf(value: number, day: number): StoredMetric {
   return {
-    ...{
-      startedAt: new Date(day * 86_400_000).toISOString(),
-      commit: "",
-      subject: "lsm readrandom",
-    },
-    ...{ machine: "{}", configuration: "{}", conditions: "[]", figure: "opsPerSec", runs: [value] },
+    startedAt: new Date(day * 86_400_000).toISOString(),
+    commit: "",
+    subject: "lsm readrandom",
+    machine: "{}",
+    configuration: "{}",
+    conditions: "[]",
+    figure: "opsPerSec",
+    runs: [value],
   };
 }
 

@@ -62,7 +62,11 @@ function measure(seed: number, version: Version = {}): RunSet {
       const [now, later] = [nowMs * noise(), laterMs * noise()];
       const ns = 1e6 * now;
       return {
-        ...{ ...ROW, engine: "db", benchmark, run: i + 1, opsPerSec: 1000 / now },
+        ...ROW,
+        engine: "db",
+        benchmark,
+        run: i + 1,
+        opsPerSec: 1000 / now,
         latencyNs: { ...ROW.latencyNs!, p50: ns, p99: 3 * ns },
         settled: { ms: later * ROW.operations, opsPerSec: 1000 / (now + later) },
         costs: { ...ROW.costs!, peakAnonymousBytes: memoryBytes * noise() },
@@ -85,7 +89,10 @@ function gate(base: RunSet, head: RunSet, ...texts: string[]): Judgement {
 async function gateAb(version: (side: Side, count: number) => Version, ...texts: string[]) {
   let count = 0;
   const judgement = await runTrial({
-    ...{ rules: DEFAULT_RULES, allowDifferent: false, maxRuns: 20, wanted: parseAll(texts) },
+    rules: DEFAULT_RULES,
+    allowDifferent: false,
+    maxRuns: 20,
+    wanted: parseAll(texts),
     measure: inTurn(async (side) => measure(++count, { ...version(side, count), runs: 1 })),
   });
   return judgement!;

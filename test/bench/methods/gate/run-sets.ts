@@ -29,7 +29,12 @@ export function makeRunSet(options: SetOptions): RunSet {
     { ...about, name: `${of} p99`, figure: "p99", unit: "ns", values: rates.map((r) => 3e9 / r) },
   ];
   return {
-    ...{ title: "made up", startedAt: "2026-01-31T12:00:00.000Z" },
-    ...{ machine: { CPU: "one" }, configuration: {}, leftOut: [], metrics, ...options.over },
+    title: "made up",
+    startedAt: "2026-01-31T12:00:00.000Z",
+    machine: { CPU: "one" },
+    configuration: {},
+    leftOut: [],
+    metrics,
+    ...options.over,
   };
 }

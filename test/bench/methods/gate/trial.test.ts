@@ -76,7 +76,8 @@ describe("a round", () => {
     for (let seed = 0; seed < 20; seed++) {
       const looks: number[] = [];
       const found = await runTrial({
-        ...{ ...rules, rules: { ...DEFAULT_RULES, isPaired: true } },
+        ...rules,
+        rules: { ...DEFAULT_RULES, isPaired: true },
         measure: inTurn(noisyRuns(quiet, 1, new Random(seed))),
         onLook: ({ runs }) => looks.push(runs),
       });

@@ -7,10 +7,21 @@ function rowOf(r: number, w: number): QuorumRow {
   const waits = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
   const fraction = r + w > 3 ? 0 : 0.1;
   return {
-    ...{ n: 3, r, w, level: null, sloppy: false, faults: [], fanout: "all", opsPerSec: 1 },
-    ...{ readLatencyNs: waits(r), writeLatencyNs: waits(w), staleReadFraction: fraction },
-    ...{ staleReadInterval: [fraction * 0.9, fraction * 1.1 + 0.001], lostUpdates: 0 },
-    ...{ predictedStaleFraction: null, availability: 1 },
+    n: 3,
+    r,
+    w,
+    level: null,
+    sloppy: false,
+    faults: [],
+    fanout: "all",
+    opsPerSec: 1,
+    readLatencyNs: waits(r),
+    writeLatencyNs: waits(w),
+    staleReadFraction: fraction,
+    staleReadInterval: [fraction * 0.9, fraction * 1.1 + 0.001],
+    lostUpdates: 0,
+    predictedStaleFraction: null,
+    availability: 1,
   };
 }
 
@@ -87,8 +98,10 @@ test("if nothing fits, the one that misses the requirements by least is named", 
 test("a limit within the interval of a figure is undecided", () => {
   const waits = { p50: 1e6, p99: 4e6, p999: 9e6, p99Interval: [3e6, 5e6] as [number, number] };
   const row: QuorumRow = {
-    ...{ ...ROWS[0]!, readLatencyNs: waits },
-    ...{ staleReadFraction: 0.02, staleReadInterval: [0.01, 0.03] },
+    ...ROWS[0]!,
+    readLatencyNs: waits,
+    staleReadFraction: 0.02,
+    staleReadInterval: [0.01, 0.03],
   };
   const verdictOf = (requirements: Parameters<typeof advise>[1]) => {
     const { best, nearest } = advise([ROWS[8]!, row], requirements);

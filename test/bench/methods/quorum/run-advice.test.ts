@@ -43,7 +43,8 @@ test("a setting is recommended if it is significantly faster than each other", (
 
 test("a lead within the noise is inconclusive, with the runs that would decide", () => {
   const advice = getAdvice({
-    ...{ one: { micros: [100, 115, 90] }, two: { micros: [112, 104, 108] } },
+    one: { micros: [100, 115, 90] },
+    two: { micros: [112, 104, 108] },
     slow: { micros: [900, 910, 890] },
   });
   expect(advice).toMatch(/inconclusive between one \(.*\) and two \(.*\): about \d+ runs of each/);
@@ -67,7 +68,8 @@ test.each([
   [{ failure: "it crashed" }, "run 3 failed: it crashed"],
 ])("a setting with an unusable run is excluded: %j", (last, reason) => {
   const advice = getAdvice({
-    ...{ broken: { micros: [10, 10, 10], last }, fast: { micros: [100, 99, 102] } },
+    broken: { micros: [10, 10, 10], last },
+    fast: { micros: [100, 99, 102] },
     slow: { micros: [200, 204, 198] },
   });
   expect(advice).toContain("take fast: ");

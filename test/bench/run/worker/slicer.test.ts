@@ -24,7 +24,10 @@ test("the syncs between slices are a part of what the store did after its writes
     sync.mockRestore();
     const { supports } = memoryModule;
     const settling = await slicer.settle({
-      ...{ supports, durability: "os", stats: () => ({}), flush: () => {} },
+      supports,
+      durability: "os",
+      stats: () => ({}),
+      flush: () => {},
     });
     expect(settling!.syncNs).toBeGreaterThanOrEqual(SYNC_NS);
   });

@@ -6,7 +6,11 @@ import { freePort } from "../../../support/free-port.ts";
 import { storeCases } from "./store-cases.ts";
 
 const USE: StoreUse = {
-  ...{ space: "case", read: "LOCAL_QUORUM", write: "LOCAL_QUORUM", clients: 1, scans: false },
+  space: "case",
+  read: "LOCAL_QUORUM",
+  write: "LOCAL_QUORUM",
+  clients: 1,
+  scans: false,
 };
 const NODE = process.env.RINGBENCH_CASSANDRA;
 

@@ -12,7 +12,11 @@ import { endServers, startServer } from "../../../support/server-process.ts";
 import { storeCases } from "./store-cases.ts";
 
 const USE: StoreUse = {
-  ...{ space: "case", read: "linearizable", write: "quorum", clients: 1, scans: false },
+  space: "case",
+  read: "linearizable",
+  write: "quorum",
+  clients: 1,
+  scans: false,
 };
 
 describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {

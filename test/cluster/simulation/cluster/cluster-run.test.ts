@@ -14,7 +14,11 @@ import { runScenario } from "../run-scenario.ts";
 const REST_MS = 5000;
 
 const PLAN: ClusterPlan = {
-  ...{ chaosMs: 100, calmMs: 100, restMs: REST_MS, faults: [], operations: [] },
+  chaosMs: 100,
+  calmMs: 100,
+  restMs: REST_MS,
+  faults: [],
+  operations: [],
   nodes: [{ id: "n1", engine: "memory" }],
   shape: {
     ringNodes: inOneCentre(["n1"]),

@@ -52,14 +52,18 @@ describe("the account of hints", () => {
   function written() {
     const policy = createPolicy("dvv");
     const first = policy.update(undefined, {
-      ...{ value: Buffer.from("v"), request: { client: 1, number: 1 }, nowWallMs: 0 },
+      value: Buffer.from("v"),
+      request: { client: 1, number: 1 },
+      nowWallMs: 0,
       actor: { node: "n1", epoch: 1 },
     });
     if (first.outcome === "refused") throw new Error("the first write is taken");
     const set = policy.encode(first.set);
     const held = new Map([["n1", set]]);
     const facts: RunFacts = {
-      ...{ hasDisk: () => true, isSteady: () => true, ownersOf: () => ["n1", "n2", "n3"] },
+      hasDisk: () => true,
+      isSteady: () => true,
+      ownersOf: () => ["n1", "n2", "n3"],
     };
     return { policy, held, set, facts };
   }

@@ -85,7 +85,11 @@ test("of those who answered for several keys there are enough for each", () => {
     });
     const answer: SessionAnswer = {
       operation: { session: 0, atMs: 0, f: "get", key: "k0", alsoKeys: ["k1"] },
-      ...{ call: 0, end: 1, coordinator: "n1", attempts: 1, ask: shape.ask },
+      call: 0,
+      end: 1,
+      coordinator: "n1",
+      attempts: 1,
+      ask: shape.ask,
       answeredBy: { primaries: answered, fallbacks: [], dcs: ["dc1"] },
     };
     return judgeAnswers({ answers: [answer], history, rings: [ring] }, shape, false).violations

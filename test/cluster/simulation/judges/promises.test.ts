@@ -106,7 +106,11 @@ describe("answers", () => {
     const other = nodes.find(({ id }) => !primaries.includes(id))!.id;
     const answer: SessionAnswer = {
       operation: { session: 0, atMs: 0, f: "put", key },
-      ...{ call: 0, end: 1, coordinator: "n1", attempts: 1, ask: shape.ask },
+      call: 0,
+      end: 1,
+      coordinator: "n1",
+      attempts: 1,
+      ask: shape.ask,
       answeredBy: { ...pick(primaries, other), dcs: ["dc1"] },
     };
     return judgeAnswers({ answers: [answer], history, rings: [ring] }, shape, false).violations.map(
@@ -162,8 +166,13 @@ describe("local levels", () => {
   ): string | undefined {
     const answer: SessionAnswer = {
       operation: { session: 0, atMs: 0, f: "get", key: "k" },
-      ...{ call: 0, end: 1, coordinator: "a1", attempts: 1, ask: shape.ask },
-      ...{ answeredBy: { primaries, fallbacks: [], dcs }, ...where },
+      call: 0,
+      end: 1,
+      coordinator: "a1",
+      attempts: 1,
+      ask: shape.ask,
+      answeredBy: { primaries, fallbacks: [], dcs },
+      ...where,
     };
     const [wrong] = judgeAnswers(
       { answers: [answer], history: [], rings: [ring] },
@@ -196,11 +205,21 @@ describe("where the last write wins", () => {
     f: "get" | "put" | "delete",
     timeMs?: number,
   ): HistoryEvent => ({
-    ...{ index, time: index++, process: f === "get" ? 1 : 0, type, f, key: "k", value: "v" },
+    index,
+    time: index++,
+    process: f === "get" ? 1 : 0,
+    type,
+    f,
+    key: "k",
+    value: "v",
     ...(timeMs === undefined ? {} : { ctxOut: context(timeMs) }),
   });
   const held = (timeMs: number) => ({
-    ...{ replica: "n1", siblings: [], hash: 1, timeMs, timeCounter: 0 },
+    replica: "n1",
+    siblings: [],
+    hash: 1,
+    timeMs,
+    timeCounter: 0,
   });
 
   test("a read that began after a write gives nothing older", () => {
@@ -257,7 +276,11 @@ describe("where the last write wins", () => {
 
 test("replicas that differ, and keys that nobody could read, have not converged", () => {
   const state = (replica: string, hash: number) => ({
-    ...{ replica, siblings: [], hash, timeMs: 0, timeCounter: 0 },
+    replica,
+    siblings: [],
+    hash,
+    timeMs: 0,
+    timeCounter: 0,
   });
   const final = new Map([
     ["same", [state("n1", 1), state("n2", 1)]],

@@ -10,8 +10,12 @@ import { Random } from "../../../../workloads/random.ts";
 
 const PER_NODE = 100;
 const settings = createAutoscale({
-  ...{ min: 2, max: 9, requestsPerSecond: PER_NODE },
-  ...{ intervalMs: 500, smoothingMs: 3000, coolDownMs: 6000 },
+  min: 2,
+  max: 9,
+  requestsPerSecond: PER_NODE,
+  intervalMs: 500,
+  smoothingMs: 3000,
+  coolDownMs: 6000,
 });
 const EVERY_MS = 500;
 

@@ -27,7 +27,8 @@ test("nodes follow demand, and nothing is lost", async () => {
 test.runIf(isNightly)("nightly: when all voters decide, no epoch is two plans", async () => {
   const refused: string[] = [];
   const { violations } = await runScenario(autoscale, {
-    ...{ seeds: upTo(50), minutes: 1 },
+    seeds: upTo(50),
+    minutes: 1,
     planted: "autoscale-all-decide",
     onSeed: (_seed, { timeline = [] }) => {
       for (const { kind, detail } of timeline) if (kind === "scaling-failed") refused.push(detail);

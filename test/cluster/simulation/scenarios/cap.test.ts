@@ -25,7 +25,8 @@ describe("the scenario of one partition", () => {
   test("strict quorums refuse the minority, sloppy ones answer it and reconcile", async () => {
     const seeds = upTo(isNightly ? 100 : 1);
     const { violations, measures } = await runScenario(cap, {
-      ...{ seeds, minutes: MINUTES },
+      seeds,
+      minutes: MINUTES,
       onSeed: (_seed, { timeline = [], virtualMs }) => {
         // Two sides are cut from each other under both settings, which run one after the other.
         const cuts = timeline.filter(({ kind }) => kind === "fault partition");

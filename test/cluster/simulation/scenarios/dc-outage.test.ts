@@ -32,7 +32,9 @@ test("who can goes on, who cannot is refused, and all is made good", async () =>
     for (const [level, availability] of Object.entries({ ...expected, EACH_QUORUM: 0 })) {
       expect(left[level]!.during.asked, level).toBeGreaterThan(5);
       expect(left[level], level).toMatchObject({
-        ...{ before: { availability: 1 }, during: { availability }, after: { availability: 1 } },
+        before: { availability: 1 },
+        during: { availability },
+        after: { availability: 1 },
       });
     }
   }

@@ -18,7 +18,8 @@ test.each([
 test("nothing that is promised is broken while the ring changes and disks are lost", async () => {
   const seeds = upTo(isNightly ? 300 : 2);
   const { violations, faultsByKind, marks, used } = await runScenario(everything, {
-    ...{ seeds, minutes: isNightly ? 1 : 0.25 },
+    seeds,
+    minutes: isNightly ? 1 : 0.25,
   });
   expect(violations).toEqual([]);
   expect(faultsByKind["membership-change"]).toBe(2 * seeds.length);

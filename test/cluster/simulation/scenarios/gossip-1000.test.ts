@@ -54,7 +54,9 @@ if (isNightly) {
 
     test.each(gossip1000.bugs)("$name is seen: $description", async ({ name }) => {
       const { violations } = await runScenario(gossip1000, {
-        ...{ seeds: [1], minutes: 1, planted: name },
+        seeds: [1],
+        minutes: 1,
+        planted: name,
       });
       expect(violations.length).toBeGreaterThan(0);
     });

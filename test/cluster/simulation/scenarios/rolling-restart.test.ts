@@ -9,7 +9,8 @@ const MINUTES = 0.1;
 test("no request fails, and an orderly stop leaves little to repair", async () => {
   const seeds = upTo(isNightly ? 200 : 1);
   const { violations, measures, faultsByKind } = await runScenario(rollingRestart, {
-    ...{ seeds, minutes: MINUTES },
+    seeds,
+    minutes: MINUTES,
   });
   expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
   expect(faultsByKind).toMatchObject({ restart: 5 * seeds.length, kill: 5 * seeds.length });
@@ -25,7 +26,9 @@ const BUGS = ["clean-stop-forgotten", "stop-undrained"].slice(0, isNightly ? 2 :
 
 test.each(BUGS)("%s is caught", async (planted) => {
   const { violations } = await runScenario(rollingRestart, {
-    ...{ seeds: [1], minutes: MINUTES, planted },
+    seeds: [1],
+    minutes: MINUTES,
+    planted,
   });
   expect(violations.map(({ checker }) => checker)).toEqual(["order"]);
 });

@@ -37,7 +37,10 @@ describe("a frame", () => {
         const frame = encodeFrame(given, sumOf(given), granted, granted);
         const plain = given.map((each) => [...each]);
         expect(taken(frame)).toEqual({
-          ...{ credit: granted, datagramBytes: sumOf(given), hasFields: false, found: plain },
+          credit: granted,
+          datagramBytes: sumOf(given),
+          hasFields: false,
+          found: plain,
         });
         const whole = decodeFields(frame) as unknown as Record<string, unknown>;
         expect((whole.datagrams as Buffer[]).map((each) => [...each])).toEqual(plain);

@@ -16,8 +16,12 @@ import {
 import { Random } from "../../../../workloads/random.ts";
 
 const DONE: AnswerMessage = {
-  ...{ kind: Kind.answer, attempt: 0, error: undefined, isSwapped: true },
-  ...{ answeredBy: { primaries: ["a"], fallbacks: [], dcs: ["dc1"] }, values: [] },
+  kind: Kind.answer,
+  attempt: 0,
+  error: undefined,
+  isSwapped: true,
+  answeredBy: { primaries: ["a"], fallbacks: [], dcs: ["dc1"] },
+  values: [],
   context: undefined,
 };
 const refused = (code: ClusterErrorCode, fate: WriteFate): AnswerMessage => {
@@ -47,7 +51,11 @@ function serviceWith(answers: readonly ClientAnswer[]) {
   const put = (deadline = Number.POSITIVE_INFINITY) => {
     const bytes = Buffer.from("x");
     const request = {
-      ...{ keyspace: "", key: bytes, value: bytes, context: Buffer.alloc(0), consistency: null },
+      keyspace: "",
+      key: bytes,
+      value: bytes,
+      context: Buffer.alloc(0),
+      consistency: null,
     };
     const given = { request, getDeadline: () => deadline, metadata: new Metadata() };
     const call = given as unknown as ServerUnaryCall<PutRequest, never>;

@@ -35,7 +35,10 @@ async function open(
     after: (delayMs, callback) => systemTimer.after(delayMs * 1e6, callback),
   };
   const server = new GrpcServer({
-    ...{ access: new Access(undefined, false), timers, connectionsMax: 100, messageBytesMax: 1e9 },
+    access: new Access(undefined, false),
+    timers,
+    connectionsMax: 100,
+    messageBytesMax: 1e9,
     onRefused: (_, why) => refusals.push(why),
   });
   const port = await server.listen(listen);

@@ -68,12 +68,14 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
     const { found } = await reachServers(context, asked, new StartedServers(context, dir));
     const properties = { readproportion: "50", insertproportion: "50" };
     const run = new SideBySide({
-      ...{ engines: found, durability: "os", cacheBytes: 2 ** 20, seed: 1, dir },
+      engines: found,
+      durability: "os",
+      cacheBytes: 2 ** 20,
+      seed: 1,
+      dir,
       workloads: [{ name: "mix", records: 500, valueBytes: 100, properties }],
-      ...{
-        shape: { warmupSeconds: 0.1, seconds: 0.2 },
-        load: { clients: 4, offer: { kind: "closed" } },
-      },
+      shape: { warmupSeconds: 0.1, seconds: 0.2 },
+      load: { clients: 4, offer: { kind: "closed" } },
       ...createHost(),
     });
     await run.load();

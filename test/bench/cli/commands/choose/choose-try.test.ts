@@ -45,7 +45,8 @@ test("a bad default is found; the answer has flags, a report, and a file that ru
   expect(run.err).toMatch(/2 profiles, and a proof: about .*proof: loading 2 of 2/s);
   const answer = JSON.parse(run.out);
   expect(answer).toMatchObject({
-    ...{ verdict: "better", settings: { slow: false } },
+    verdict: "better",
+    settings: { slow: false },
     flags: ["--setting", `${engine}.slow=false`],
     tried: [
       { settings: {}, opsPerSec: expect.any(Number) },

@@ -145,8 +145,15 @@ test("a folder from before clusters had names of their own is served as ever", a
   const address = `${HOST}:${port}`;
   const nodes = [{ id: "n1", address, dc: "dc1" }];
   const settings = {
-    ...{ id: "n1", listen: address, advertise: address, dir: path.join(a, "n1", "data") },
-    ...{ dc: "dc1", cluster: "ringbench", engine: "memory", replicaCalls: "stream", nodes },
+    id: "n1",
+    listen: address,
+    advertise: address,
+    dir: path.join(a, "n1", "data"),
+    dc: "dc1",
+    cluster: "ringbench",
+    engine: "memory",
+    replicaCalls: "stream",
+    nodes,
     keyspaces: [{ name: "data", replicas: { dc1: 1 }, durability: "os", conflicts: "dvv" }],
   };
   fs.mkdirSync(path.join(a, "n1"), { recursive: true });

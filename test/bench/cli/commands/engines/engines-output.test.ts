@@ -156,8 +156,14 @@ describe("figures of an engine", () => {
 
   test("as far as they are known, medians over the runs", () => {
     const one = {
-      ...{ writeAmplification: 2, spaceAmplification: 1.25, stalls: 4, stallNs: 3e6 },
-      ...{ cacheHits: 90, cacheMisses: 10, filterChecks: 1000, filterFalsePositives: 9 },
+      writeAmplification: 2,
+      spaceAmplification: 1.25,
+      stalls: 4,
+      stallNs: 3e6,
+      cacheHits: 90,
+      cacheMisses: 10,
+      filterChecks: 1000,
+      filterFalsePositives: 9,
     };
     const line =
       "amplification: write 2.00, space 1.25; stalls: 4 of 3.00 ms; " +

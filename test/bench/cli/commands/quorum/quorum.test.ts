@@ -73,7 +73,11 @@ describe("a sweep over quorums", () => {
     expect(exit).toBe(0);
     const document = JSON.parse(out);
     expect(document).toMatchObject({
-      ...{ centres: { a: 3, b: 3, c: 3 }, wanMs: 10, leftOut: [], partial: false, advice: null },
+      centres: { a: 3, b: 3, c: 3 },
+      wanMs: 10,
+      leftOut: [],
+      partial: false,
+      advice: null,
     });
     const rows = new Map<string, QuorumRow>(
       document.rows.map((row: QuorumRow) => [

@@ -204,14 +204,15 @@ test("a workload is what people have: no advice says to take another", async () 
   const file = fileOf(
     "skewed.yaml",
     JSON.stringify({
-      ...{
-        target: "sim",
-        engine: "memory",
-        load: { clients: 4 },
-        consistency: [{ r: 1, w: 3 }, "QUORUM"],
-      },
+      target: "sim",
+      engine: "memory",
+      load: { clients: 4 },
+      consistency: [{ r: 1, w: 3 }, "QUORUM"],
       workload: {
-        ...{ name: "workloada", records: 100, operations: 200, value: 100 },
+        name: "workloada",
+        records: 100,
+        operations: 200,
+        value: 100,
         properties: { requestdistribution: ["uniform", "latest"] },
       },
     }),
@@ -230,7 +231,10 @@ test("clusters are printed with their stale reads, and with advice", async () =>
   const file = fileOf(
     "far.yaml",
     JSON.stringify({
-      ...{ target: "sim", engine: "memory", repeat: 2, load: { clients: 8 } },
+      target: "sim",
+      engine: "memory",
+      repeat: 2,
+      load: { clients: 8 },
       cluster: { nodes: { eu: 3, us: 3 }, wan: "10ms" },
       consistency: ["ONE", "LOCAL_QUORUM", "QUORUM", "ALL"],
       workload: { name: "write-read", records: 100, operations: 500, value: 100 },

@@ -17,7 +17,11 @@ function histogramOf(valueNs: number): string {
 
 function interval(startMs: number, warmup: boolean): Interval {
   return {
-    ...{ startMs, durationMs: 100, warmup, operations: 1, errors: 0 },
+    startMs,
+    durationMs: 100,
+    warmup,
+    operations: 1,
+    errors: 0,
     serviceHistograms: { READ: histogramOf(7_000) },
     responseHistograms: { READ: histogramOf(93_000) },
   };
