@@ -1,5 +1,5 @@
-// The functions of the library that plan and measure. Each loads its method when it is first
-// called, so that importing the library is quick and `require` can load it.
+// The library functions that plan and run benchmarks. Each loads its implementation on the first
+// call, so that importing the library is fast and `require` can load it.
 
 import type { Choice } from "../../reports/model/choice.ts";
 import type { TuningDocument } from "../../reports/model/choose.ts";
@@ -11,16 +11,16 @@ import type { ChooseSpec, ExperimentSpec, QuorumSpec } from "./spec-types.ts";
 export interface BenchOptions {
   /** Ends the benchmark early. The call then resolves to a result whose `partial` is true. */
   readonly signal?: AbortSignal | undefined;
-  /** Receives progress, warnings and rows. If it throws, the call ends and rejects with that. */
+  /** Receives progress, warnings and rows. If it throws, the call rejects with that error. */
   readonly onEvent?: ((event: BenchEvent) => void) | undefined;
-  /** A folder for the report. `run` and `quorum` continue an interrupted benchmark in it. */
+  /** A folder for the report. `run` and `quorum` resume an interrupted benchmark found there. */
   readonly out?: string | undefined;
   /** The parent of the temporary folders for data, on the disk to measure. Default: `results`. */
   readonly dir?: string | undefined;
 }
 
 export interface RunOptions extends BenchOptions {
-  /** A folder in which loaded stores stay, so that later benchmarks need not load them again. */
+  /** A folder in which loaded stores are kept, so that later benchmarks can skip the load. */
   readonly keep?: string | undefined;
   /** Whether faults of the kind `command` may run. Default: false. */
   readonly allowCommands?: boolean | undefined;
@@ -29,48 +29,49 @@ export interface RunOptions extends BenchOptions {
 type Factors = Readonly<Record<string, string | number>>;
 
 export interface Plan {
-  /** In the order of execution. */
+  /** The runs, in order of execution. */
   readonly runs: readonly {
     readonly engine: string;
     readonly workload: string;
     readonly target: string;
     /** The 1-based number of the repeat, as in its row. */
     readonly run: number;
-    /** The settings in which it differs from other runs. */
+    /** The settings in which this run differs from other runs. */
     readonly factors: Factors;
   }[];
-  /** The reasons why combinations of settings cannot run. */
+  /** The reasons why some combinations of settings were skipped. */
   readonly leftOut: readonly string[];
-  /** A rough estimate for this machine. */
+  /** A rough estimate of the total duration on this machine. */
   readonly estimatedMs: number;
 }
 
-/** One for each combination of the values that the spec lists, with those that differ. */
+/** One answer per combination of the listed values; `factors` holds the values that vary. */
 type Answers<Answer> = readonly (Answer & { readonly factors: Factors })[];
 
 export interface ChooseOutput {
   /**
-   * Which engine to use, as `choose --json` has it. There is none with `try`, if the signal came
-   * too early for one, or if none of the engines is installed.
+   * The recommended engines, in the format of `choose --json`. Empty if `try` is set, if the call
+   * was aborted before a recommendation was possible, or if none of the engines is installed.
    */
   readonly choices: Answers<Choice>;
-  /** With `try`: which settings to use. */
+  /** The recommended settings, if `try` is set. */
   readonly tunings: Answers<TuningDocument>;
-  /** The runs behind the answers, for `writeReport`. */
+  /** The underlying runs, which can be passed to `writeReport`. */
   readonly result: Result;
 }
 
 export interface QuorumOutput {
-  /** The measured quorums and the advice, as `quorum --json` has them. */
+  /** The measured quorums and the recommendation, in the format of `quorum --json`. */
   readonly sweeps: Answers<QuorumSweep>;
-  /** The runs behind the answers, for `writeReport`. */
+  /** The underlying runs, which can be passed to `writeReport`. */
   readonly result: Result;
 }
 
 /**
- * Runs an experiment, as `ringbench run` does. Claims that fail are verdicts in `result.claims`.
+ * Runs an experiment, as `ringbench run` does. A claim that fails does not throw; its verdict is
+ * reported in `result.claims`.
  *
- * @throws BenchError for a wrong spec, before anything runs; and for a run that fails
+ * @throws BenchError if the spec is invalid (before anything runs), or if a run fails
  */
 export async function run(spec: ExperimentSpec, options: RunOptions = {}): Promise<Result> {
   [spec, options] = copyArguments(spec, options);
@@ -81,10 +82,10 @@ export async function run(spec: ExperimentSpec, options: RunOptions = {}): Promi
 }
 
 /**
- * Checks an experiment and lists its runs, as `ringbench run --dry-run` does. For the estimate of a
- * long experiment, each engine runs for a moment.
+ * Validates an experiment and lists its runs, as `ringbench run --dry-run` does. To estimate the
+ * duration of a long experiment, each engine is run briefly.
  *
- * @throws BenchError for a wrong spec
+ * @throws BenchError if the spec is invalid
  */
 export async function plan(spec: ExperimentSpec, options: RunOptions = {}): Promise<Plan> {
   [spec, options] = copyArguments(spec, options);
@@ -97,7 +98,7 @@ export async function plan(spec: ExperimentSpec, options: RunOptions = {}): Prom
 /**
  * Finds the best engine for a kind of traffic, as `ringbench choose` does.
  *
- * @throws BenchError for a wrong spec, before anything runs; and if no engine can be measured
+ * @throws BenchError if the spec is invalid (before anything runs), or no engine can be measured
  */
 export async function choose(
   spec: ChooseSpec,
@@ -112,7 +113,7 @@ export async function choose(
   const { dir, keep } = options;
   const { result, details } = await call.measure(
     (session) => prepareChoose(CHOOSE_FIELDS.parse(spec), { dir, keep }, session),
-    // An engine that fails is ruled out by the answer, which stands for the others.
+    // A failed engine is only ruled out; the recommendation remains valid for the other engines.
     (outcome) => outcome.details.answers.find(hasFailed)?.choice.answer.text,
   );
   const { document = { answers: [] } } = details;
@@ -128,7 +129,7 @@ export async function choose(
 /**
  * Measures the latency and staleness of quorums, and recommends one, as `ringbench quorum` does.
  *
- * @throws BenchError for a wrong spec, before anything runs; and for a run that fails
+ * @throws BenchError if the spec is invalid (before anything runs), or if a run fails
  */
 export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Promise<QuorumOutput> {
   [spec, options] = copyArguments(spec, options);
@@ -144,13 +145,13 @@ export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Prom
   return { sweeps, result };
 }
 
-/** A call may wait long for its turn, while the caller reuses its objects for the next one. */
+/** Copies the arguments, because the caller may modify them while the call is still queued. */
 function copyArguments<Spec, Options>(spec: Spec, options: Options): [Spec, Options] {
   const copied = typeof options === "object" && options !== null ? { ...options } : options;
   try {
     return [structuredClone(spec), copied];
   } catch {
-    // The checks of the spec name the value that cannot be copied.
+    // Spec validation will later report the value that cannot be cloned.
     return [spec, copied];
   }
 }

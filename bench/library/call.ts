@@ -1,7 +1,8 @@
-// Connects a benchmark to a program, as cli/terminal/measuring.ts connects it to a terminal.
+// Runs a benchmark on behalf of a library caller; cli/terminal/measuring.ts is the equivalent for
+// the terminal. Invariants:
 //
-//  I1. Benchmarks of one thread run one after the other, since they would slow each other down.
-//  I2. A call rejects where the command would exit with 64 or 70, and only there.
+//  I1. Benchmarks started from one thread run sequentially, since they would slow each other down.
+//  I2. A call rejects if and only if the command would exit with 64 (usage) or 70 (failure).
 
 import { EngineError } from "../../engines/errors.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
@@ -49,7 +50,10 @@ export class Call {
   readonly #listenerFailure = new AbortController();
   #hasEnded = false;
 
-  /** Throws BenchError for wrong options. @param extra those that not every function has */
+  /**
+   * @param extra the options that this function accepts in addition to the common ones
+   * @throws BenchError if the options are invalid
+   */
   constructor(options: Options, extra: readonly OptionName[], fields: readonly Field[] = []) {
     const known: readonly OptionName[] = ["signal", "onEvent", "out", "dir", ...extra];
     checkOptions(options, known);
@@ -57,7 +61,10 @@ export class Call {
     this.#names = [...known, ...fields.map(specName)];
   }
 
-  /** @param describeFailure returns why an outcome is a failure; by default any failed row is */
+  /**
+   * @param describeFailure returns the reason if the outcome is a failure. By default, any failed
+   *        row makes it one.
+   */
   async measure<Details>(
     method: Method<Details>,
     describeFailure = ({ result }: Outcome<Details>) => describeFailedRows(result),
@@ -92,7 +99,7 @@ export class Call {
     const { signal: listenerFailure } = this.#listenerFailure;
     const signal = AbortSignal.any([listenerFailure, this.#options.signal ?? []].flat());
     const earlier = queue;
-    // A call that is aborted measures nothing, so it need not wait for its turn.
+    // An aborted call measures nothing, so it does not need to wait for earlier calls.
     const done = waitUnlessAborted(earlier, signal).then(() => {
       checkPlatform();
       return work(this.#createContext(signal));
@@ -120,13 +127,13 @@ export class Call {
       timer: systemTimer,
       signal,
       out,
-      // The result has its spec, so this command repeats it.
+      // The result contains its own spec, so this command reproduces it.
       argv: ["run", "result.json"],
       allowMemoryLimits: async () => checkCanLimitMemory(),
       emit: (event) => {
         try {
           const returned: unknown = failure.signal.aborted ? undefined : onEvent?.(event);
-          // Nothing waits for an asynchronous listener, but its error counts while the call lasts.
+          // An async listener is not awaited, but its rejection fails a call that is still running.
           if (returned instanceof Promise) returned.catch((error) => this.#failLate(error));
         } catch (error) {
           failure.abort(error);
@@ -148,7 +155,7 @@ function checkOptions(options: unknown, known: readonly OptionName[]): void {
       throw createUsageError("the option signal must be an AbortSignal, such as controller.signal");
     }
     if (value === "")
-      throw createUsageError(`the option ${name} is empty: name a folder, or omit it`);
+      throw createUsageError(`the option ${name} is empty; specify a folder, or omit the option`);
     const type = OPTION_TYPES[option];
     if (typeof value !== type) throw createUsageError(`the option ${name} must be a ${type}`);
   }

@@ -1,4 +1,4 @@
-// Gives programs the verdicts of a report as data. It has no rule of its own.
+// Exposes the verdicts of a report as data. All ranking logic is shared with the report.
 
 import { measuredOf } from "../../reports/analysis/computed.ts";
 import { comparisonSets, labelResults, subjectsOf } from "../../reports/analysis/groups.ts";
@@ -10,28 +10,28 @@ import { listResults } from "./results.ts";
 /** The stores that ran one benchmark under the same conditions. */
 export interface Comparison {
   readonly benchmark: string;
-  /** Durability, clients, records and load, in words. */
+  /** A description of the durability, clients, records and load. */
   readonly conditions: string;
-  /** What ranks the stores: `p99` at a given rate, otherwise the throughput. */
+  /** The metric that ranks the stores: `p99` at a fixed rate, otherwise the throughput. */
   readonly metric: string;
-  /** The store that is better than each other one. It is absent if the runs do not show one. */
+  /** The store that is better than every other. Absent if the runs do not establish a winner. */
   readonly winner?: string;
-  /** The places from the best, each with one or more stores. It is empty if nothing is ranked. */
+  /** The ranks, best first; stores may share a rank. Empty if no ranking is possible. */
   readonly ranking: readonly (readonly { readonly name: string; readonly median: number }[])[];
   /** Each pair of ranked stores, with `a` before `b` in the ranking. */
   readonly pairs: readonly {
     readonly a: string;
     readonly b: string;
-    /** Of `a` against `b`. `inconclusive` does not mean that they are equal. */
+    /** How `a` compares with `b`. `inconclusive` does not mean that they are equal. */
     readonly verdict: "better" | "worse" | "equivalent" | "inconclusive";
     /** The metric of `a` divided by that of `b`. */
     readonly ratio: number;
     /** The confidence interval of the ratio. */
     readonly interval: readonly [low: number, high: number];
-    /** The number of runs of each that would probably decide an inconclusive pair. */
+    /** The number of runs per store that would probably decide an inconclusive pair. */
     readonly runsNeeded?: number;
   }[];
-  /** The verdict in sentences, with its assumptions, or the reason why there is none. */
+  /** The verdict as prose, with its assumptions, or the reason why there is no verdict. */
   readonly text: string;
 }
 
@@ -42,11 +42,15 @@ export interface Comparison {
  * @throws BenchError for a result of `choose` or `start`, which has its verdicts in `choices`
  */
 export function compare(results: Result | readonly Result[], ...others: never[]): Comparison[] {
-  if (others.length > 0) throw createUsageError("several results go in one list: compare([a, b])");
+  if (others.length > 0)
+    throw createUsageError("pass several results as one array: compare([a, b])");
   const measured = listResults(results).map(measuredOf);
   if (measured.some(({ choices = {} }) => Object.keys(choices).length > 0)) {
-    // Their runs end once they are decisive, which the test for a fixed number does not allow for.
-    throw createUsageError("this result of choose or start has its own verdicts: read `choices`");
+    // These commands stop sampling as soon as the outcome is clear, which invalidates a test that
+    // assumes a fixed number of runs.
+    throw createUsageError(
+      "a result of choose or start already has verdicts; read its `choices` field",
+    );
   }
   const sets = comparisonSets(measured, subjectsOf(measured, labelResults(measured)));
   return sets.map((set) => toComparison(setVerdict(set)));

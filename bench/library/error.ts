@@ -1,4 +1,4 @@
-// The one type of error that the library throws.
+// The only error type that the library throws.
 
 import type { Result } from "../../reports/model/result.ts";
 
@@ -12,12 +12,13 @@ interface Details {
 export class BenchError extends Error {
   /**
    * The code that the command line prints (docs/errors.md), such as `ENGINE_NO_SPACE`. It is
-   * `USAGE` for a wrong spec or option, `RUN_FAILED` if rows have failed, and otherwise `FAILED`.
+   * `USAGE` for an invalid spec or option, `RUN_FAILED` if rows have failed, and otherwise
+   * `FAILED`.
    */
   readonly code: string;
-  /** The exit code that the command would have: 64 for wrong usage, 70 for a failure. */
+  /** The exit code of the equivalent command: 64 for a usage error, 70 for a failure. */
   readonly exitCode: number;
-  /** What was measured, if the error came after the benchmark had begun. */
+  /** The partial result, if the error occurred after the benchmark had started. */
   declare readonly result?: Result;
 
   constructor(message: string, { code, exitCode, result, cause }: Details) {
@@ -25,7 +26,7 @@ export class BenchError extends Error {
     this.name = "BenchError";
     this.code = code;
     this.exitCode = exitCode;
-    // An uncaught error is printed with its enumerable fields, and a result has megabytes.
+    // Non-enumerable, because Node prints an uncaught error's fields and a result can be huge.
     if (result !== undefined) Object.defineProperty(this, "result", { value: result });
   }
 }

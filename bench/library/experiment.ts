@@ -1,4 +1,4 @@
-// Reads the object of a program as an experiment, with the parser and the checks of a file.
+// Converts a spec object to an experiment, using the same parser and validation as for a file.
 
 import { namedIn } from "../methods/experiment/earlier-result.ts";
 import {
@@ -18,7 +18,7 @@ export function createMethod(
 ): Method<ExperimentDetails> {
   return async (session) => {
     const experiment = await inFile(undefined, () => parseExperiment(serialize(spec)));
-    // Planning loads the modules, even if it then fails.
+    // Check before planning, which loads the modules even if it later fails.
     checkCodeUnchanged(namedIn(experiment).code.map((engine) => ({ engine })));
     const options = { title: "Experiment", dir, keep, allowCommands };
     return prepareExperiment(experiment, options, session);
@@ -34,7 +34,9 @@ function serialize(spec: unknown): string {
   }
   const option = OPTIONS.find((name) => name in spec);
   if (option !== undefined) {
-    throw new UsageError(`${option}: it is an option; move it to the second argument`);
+    throw new UsageError(
+      `${option}: this is an option, not part of the spec; move it to the second argument`,
+    );
   }
   checkValue(spec, "", []);
   return JSON.stringify(spec, null, 2);
@@ -42,7 +44,7 @@ function serialize(spec: unknown): string {
 
 function checkValue(value: unknown, path: string, parents: readonly unknown[]): void {
   if (typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
-  if (parents.includes(value)) throw new UsageError(`${path}: it contains itself`);
+  if (parents.includes(value)) throw new UsageError(`${path}: circular reference`);
   const within = [...parents, value];
   if (Array.isArray(value)) {
     for (const [i, each] of value.entries()) checkValue(each, `${path}[${i}]`, within);
@@ -52,14 +54,16 @@ function checkValue(value: unknown, path: string, parents: readonly unknown[]): 
     }
   } else {
     const isNamed = value === null || value === undefined || typeof value === "number";
-    const found = isNamed ? String(value) : `this ${typeof value}`;
-    // Engines run in processes of their own, which no function or instance can reach.
-    const hint = /(^|\.)engine\b/.test(path) ? "; an engine of your own is given by its path" : "";
-    throw new UsageError(`${path}: ${found} is not a text, a number, a list or settings${hint}`);
+    const found = isNamed ? String(value) : `a value of type ${typeof value}`;
+    // Engines run in separate processes, so a function or an instance cannot be passed to them.
+    const hint = /(^|\.)engine\b/.test(path) ? "; specify a custom engine by its path" : "";
+    throw new UsageError(
+      `${path}: expected a string, a number, a list or a plain object, got ${found}${hint}`,
+    );
   }
 }
 
-/** The tag also recognizes objects of another realm, as test runners make them. */
+/** Compares the tag so that objects from another realm, as in test runners, are accepted too. */
 function isPlainObject(value: unknown): value is object {
   return Object.prototype.toString.call(value) === "[object Object]";
 }

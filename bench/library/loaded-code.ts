@@ -5,7 +5,7 @@ import path from "node:path";
 import { hashCode, modulePath } from "../plan/user-modules.ts";
 import { UsageError } from "../system/usage.ts";
 
-/** The hash that each module of the user had when a benchmark first named it. */
+/** The hash of each user module at the time when a benchmark first referred to it. */
 const firstHashes = new Map<string, string>();
 
 /** Throws UsageError if a module of these runs has changed since an earlier benchmark. */
@@ -14,7 +14,7 @@ export function checkCodeUnchanged(runs: Parameters<typeof hashCode>[0]): void {
     const file = path.resolve(modulePath(name));
     if (!firstHashes.has(file)) firstHashes.set(file, sha256);
     if (firstHashes.get(file) === sha256) continue;
-    const what = `${name} has changed since this process loaded it, and Node keeps the old code`;
-    throw new UsageError(`${what}: start a new process`);
+    const what = `${name} has changed since this process loaded it, and Node caches the old code`;
+    throw new UsageError(`${what}; start a new process`);
   }
 }

@@ -4,14 +4,14 @@ import type { Result } from "../../reports/model/result.ts";
 import { createUsageError } from "./error.ts";
 
 /**
- * Reads the result of any release and any measuring command.
+ * Reads a result written by any release and any measuring command.
  *
  * @param path a `result.json`, or its folder
- * @throws BenchError if there is none, or if it is damaged
+ * @throws BenchError if the file does not exist or is corrupt
  */
 export function readResult(path: string): Promise<Result> {
   return translateErrors(async () => {
-    if (typeof path !== "string") throw createUsageError("readResult needs a path");
+    if (typeof path !== "string") throw createUsageError("readResult requires a path");
     const { parseAnyResult } = await import("../../reports/model/published.ts");
     const { resultFile } = await import("../system/folders.ts");
     const { readInput } = await import("../system/input-file.ts");
@@ -21,11 +21,11 @@ export function readResult(path: string): Promise<Result> {
 }
 
 /**
- * Writes the page, the JSON and the CSV files of a report, as `ringbench report` does. Resolves to
- * the path of the page.
+ * Writes the HTML page and the JSON and CSV files of a report, as `ringbench report` does. Resolves
+ * to the path of the page.
  *
- * @param results several are compared in one report
- * @param dir the default is `results/<time>`
+ * @param results one result, or several to compare in one report
+ * @param dir the output folder; the default is `results/<time>`
  * @throws BenchError if the folder holds another result, or cannot be written
  */
 export function writeReport(results: Result | readonly Result[], dir?: string): Promise<string> {
@@ -39,13 +39,15 @@ export function writeReport(results: Result | readonly Result[], dir?: string): 
   });
 }
 
-/** Throws BenchError unless it is a result, or a list with at least one. */
+/** Normalises the argument to an array. Throws BenchError unless it has only valid results. */
 export function listResults(given: Result | readonly Result[]): readonly Result[] {
   const results = [given].flat() as (Result | undefined)[];
   const isResult = (each: Result | undefined) => Array.isArray(each?.rows) && "environment" in each;
   if (results.length > 0 && results.every(isResult)) return results as Result[];
   const hint = "await `run` or `readResult` first";
-  throw createUsageError(`the first argument must be a result, or a list of them: ${hint}`);
+  throw createUsageError(
+    `the first argument must be a result, or a non-empty list of results; ${hint}`,
+  );
 }
 
 async function translateErrors<T>(work: () => Promise<T>): Promise<T> {

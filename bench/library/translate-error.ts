@@ -4,7 +4,7 @@ import type { Result } from "../../reports/model/result.ts";
 import { failureOf } from "../run/failure.ts";
 import { BenchError } from "./error.ts";
 
-/** @param names those of the fields and options of the call, in camel case */
+/** @param names the camel-case names of the call's spec fields and options */
 export function translateError(
   error: unknown,
   names: readonly string[] = [],
@@ -16,9 +16,9 @@ export function translateError(
     const field = name.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
     return names.includes(field) ? `\`${field}\`` : flag;
   });
-  // The command also exits with 70 for any error that comes after it has begun to measure.
+  // Like the command, use exit code 70 for any error that occurs after measuring has started.
   const exitCode = result === undefined ? exit : 70;
-  // The stack of a parser would only distract from the mistake in a spec.
+  // The parser's stack trace would only distract from the error in the spec.
   const cause = code === "USAGE" ? undefined : error;
   return new BenchError(message, { code, exitCode, result, cause });
 }

@@ -1,4 +1,5 @@
-// Writes the report of a program. It never replaces another result, which may be the only copy.
+// Writes a report for a library caller. It never overwrites a different result, which may be the
+// only copy.
 
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -22,7 +23,9 @@ export function writeNewReport(results: readonly Result[], given?: string): Prom
       return parseAnyResult(text, file);
     });
     if (isDeepStrictEqual(held, own)) continue;
-    throw new UsageError(`${file} is another result: choose another folder, or remove it`);
+    throw new UsageError(
+      `${file} contains a different result; choose another folder, or remove the file`,
+    );
   }
   return saveReport(dir, results, results.map(updateClaims));
 }

@@ -1,9 +1,9 @@
-// Expands the lists of settings in an experiment file to single runs.
+// Expands the lists of settings in an experiment file into individual runs.
 //
-//  1. For each target, one value of each list is combined with one of every other. Lists without a
-//     meaning for the target are left out, so that no two runs are the same: a single engine has no
-//     quorums, and a running cluster has fixed settings.
-//  2. A combination becomes a run, with all settings filled in that follow from others.
+//  1. For each target, build the Cartesian product of the lists. Lists that do not apply to the
+//     target are skipped, so that no two runs are identical: a single engine has no quorums, and a
+//     running cluster has fixed settings.
+//  2. Convert each combination to a run, filling in all derived settings.
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
 import { COMPUTATIONS } from "../../reports/analysis/computed.ts";
@@ -35,10 +35,10 @@ type WorkloadLists = Unnamed<Groups["workload"][number]>;
 type LoadLists = Unnamed<Groups["load"][number]>;
 type StoreLists = Unnamed<NonNullable<Groups["store"]>[number]>;
 
-/** Groups of settings whose entries can have names, beside engines. */
+/** The groups of settings, other than engines, whose entries can have an alias (`as`). */
 export const NAMED_GROUPS = ["cluster", "keyspace", "consistency", "workload", "load"] as const;
 
-/** Names of the chosen entries, by their places in the file. */
+/** The aliases of the chosen entries, keyed by their path in the file. */
 type EntryNames = {
   readonly [Place in `${(typeof NAMED_GROUPS)[number] | "store"}.as`]?: string;
 };
@@ -46,7 +46,7 @@ type EntryNames = {
 export interface Combination extends EntryNames {
   readonly target: TargetKind;
   readonly engine: string;
-  /** Name of its entry in the file. */
+  /** The alias of the engine's entry in the file. */
   readonly as?: string;
   readonly engineSettings: Readonly<Record<string, string | number | boolean>>;
   readonly durability: Groups["durability"][number];
@@ -56,9 +56,9 @@ export interface Combination extends EntryNames {
   readonly properties: Readonly<Record<string, string | number | boolean>>;
   readonly load: OneOfEach<Omit<LoadLists, "highest">> & Pick<LoadLists, "highest">;
   readonly store?: PlannedStore;
-  /** Decides over all others. */
+  /** If present, all other fields are ignored. */
   readonly computed?: Computation;
-  /** These are absent for a single engine, and for another database. */
+  /** The following four fields are absent for a single engine; a database has only `faults`. */
   readonly cluster?: OneOfEach<Unnamed<Groups["cluster"][number]>>;
   readonly keyspace?: OneOfEach<Unnamed<Groups["keyspace"][number]>>;
   readonly consistency?: OneOfEach<Unnamed<Groups["consistency"][number]>>;
@@ -85,7 +85,7 @@ export function combinationsFor(
 function listsFor(target: TargetKind, settings: PartSettings): SettingChoice<object>[][] {
   const { engine, durability, cache, cluster, keyspace, consistency, workload, load } = settings;
   const memory = hasEffect("memory", target) ? settings.memory : undefined;
-  // A running cluster does not change, whatever lists of its settings the file has.
+  // A running cluster cannot be reconfigured, so only the first value of each list is used.
   const given = (choices: SettingChoice<object>[]) => {
     return target === "remote" ? choices.slice(0, 1) : choices;
   };
@@ -196,7 +196,7 @@ function timelines(faults: PartSettings["faults"]): SettingChoice<object>[] {
   });
 }
 
-// Step 2
+// Step 2: converting a combination to a run.
 
 /** A run without the fields in which its repeats differ. */
 export type RunSettings = Omit<PlannedRun, "index" | "repeat" | "seed">;
@@ -232,7 +232,7 @@ export function makeRun(combination: Combination, addresses: readonly string[] |
   return run;
 }
 
-/** The fields for a store and its operations say that there are none. */
+/** Creates the run for a computation. The store and workload fields hold placeholders. */
 function computedRun(computed: Computation): RunSettings {
   const none = { records: 0, operations: 0, warmupOperations: 0, valueBytes: 0, properties: {} };
   return {
@@ -249,19 +249,19 @@ function computedRun(computed: Computation): RunSettings {
   };
 }
 
-/** Others have files that are not ours to close, or none. */
+/** Only some targets support a cold start; the rest have no files that ringbench can reopen. */
 function isCold({ target, workload }: Combination): boolean {
   return workload.cold === true && hasEffect("workload.cold", target);
 }
 
-/** Other beginnings of addresses, of the same stores. */
+/** Alternative URL schemes, mapped to the store that they refer to. */
 const SAME_STORES: Readonly<Record<string, string>> = {
   rediss: "redis",
   etcds: "etcd",
   postgresql: "postgres",
 };
 
-/** Reports name a store by its kind, with TLS or without. */
+/** Returns the name of a store in reports: its kind, regardless of whether it uses TLS. */
 function nameOf({ address = "", start, nodes = 1 }: PlannedStore): string {
   if (start === "redis" && nodes > 1) return "redis-cluster";
   const scheme = schemeOf(address);
@@ -288,7 +288,7 @@ function clusterOf({
     keyspace.n === undefined
       ? Object.fromEntries(Object.entries(nodes).map(([dc, n]) => [dc, Math.min(REPLICAS, n)]))
       : byCentre(keyspace.n, Object.keys(nodes));
-  // Linearizable keys are decided by votes, so R, W and read repair have no meaning.
+  // Linearizable keys go through consensus, so R, W and read repair do not apply.
   const { level, r, w, pr, pw, fanOut, repair } =
     conflicts === "linearizable"
       ? {
@@ -310,7 +310,7 @@ function clusterOf({
     fanOut,
     repair,
     wanMs: cluster.wan,
-    // Only messages in virtual time have configurable latencies.
+    // Message latency is configurable only in simulation.
     ...(target === "sim" && cluster.latency !== undefined ? { latency: cluster.latency } : {}),
   };
 }
@@ -332,7 +332,7 @@ function byCentre(given: number | ByCentre, centres: readonly string[]): Record<
   return Object.fromEntries(centres.map((dc) => [dc, given]));
 }
 
-/** The JIT compiler needs this many operations; more would only take time. */
+/** The warm-up is 5 % of the operations, capped at what the JIT compiler needs. */
 const WARMUP_SHARE = 0.05;
 const WARMUP_OPERATIONS_MAX = 20_000;
 
@@ -344,7 +344,8 @@ function workloadOf(combination: Combination): RunWorkload {
   const { target, workload, properties } = combination;
   const { name, records, time, value, warmup, cold: _, ...others } = workload;
   const { operations = time === undefined ? OPERATIONS : 0, compressionRatio, ...more } = others;
-  // A run that names the default is the same run, for journals, kept stores and comparisons.
+  // Omit a ratio that equals the default, so that journals, kept stores and comparisons treat the
+  // run as identical to one that does not specify it.
   const isDefault =
     compressionRatio === undefined || compressionRatio === defaultCompressionRatio(name);
   const known = knownTo(target, "workload", { ...more, ...(!isDefault && { compressionRatio }) });
@@ -362,12 +363,15 @@ function workloadOf(combination: Combination): RunWorkload {
   };
 }
 
-/** Rows name these settings as they are, so that a new one needs no field of its own. */
+/**
+ * Copies settings into `conditions`, which rows record generically, so that a new setting does not
+ * need its own row field.
+ */
 function conditionsIn(told: Conditions): { readonly conditions?: Conditions } {
   return Object.keys(told).length === 0 ? {} : { conditions: told };
 }
 
-/** What the target does not know would be in its rows, but in none of their figures. */
+/** Drops the settings that the target ignores, so that rows do not list them as conditions. */
 function knownTo<Values extends object>(
   target: TargetKind,
   group: "workload" | "load",
@@ -379,7 +383,7 @@ function knownTo<Values extends object>(
   return Object.fromEntries(known) as Values;
 }
 
-/** What a part whose lists have one value each asks of an engine. */
+/** Returns the single engine run of a part in which every list has exactly one value. */
 export function onlyRun(part: PartSettings): RunSettings {
   return makeRun(onlyCombination(part), undefined);
 }
@@ -444,15 +448,15 @@ export interface SettingChoice<T> {
 
 type Lists = Readonly<Record<string, unknown>>;
 
-/** Larger numbers of combinations are a mistake, and would fill the memory. */
+/** More combinations than this are almost certainly an error, and would exhaust memory. */
 const CHOICES_MAX = 100_000;
 
-/** One choice for each value of a list. */
+/** Returns one choice for each value of a list. */
 function each<T>(values: readonly T[], path: Path): SettingChoice<T>[] {
   return values.map((value, i) => ({ value, places: [[...path, i]] }));
 }
 
-/** All ways to take one value of each list; absent lists stay absent. */
+/** Returns the Cartesian product of the lists. Undefined lists are omitted. */
 function combine<T extends Lists>(lists: T, path: Path): SettingChoice<OneOfEach<T>>[] {
   let choices: SettingChoice<object>[] = [{ value: {}, places: [] }];
   for (const [name, values] of Object.entries(lists)) {
@@ -465,13 +469,16 @@ function combine<T extends Lists>(lists: T, path: Path): SettingChoice<OneOfEach
   return choices as SettingChoice<OneOfEach<T>>[];
 }
 
-/** Combines each of `some` with each of `others`, which vary first. Throws RangeError. */
+/**
+ * Returns the Cartesian product of two lists of choices, with the second varying fastest. Throws
+ * RangeError if it would exceed CHOICES_MAX.
+ */
 function beside<A, B>(
   some: readonly SettingChoice<A>[],
   others: readonly SettingChoice<B>[],
 ): SettingChoice<A & B>[] {
   if (some.length * others.length > CHOICES_MAX) {
-    throw new RangeError(`over ${CHOICES_MAX} combinations`);
+    throw new RangeError(`the experiment has more than ${CHOICES_MAX} combinations`);
   }
   return some.flatMap((one) =>
     others.map((other) => ({

@@ -1,5 +1,5 @@
-// The defaults of our engines. Results keep them, since they change between releases: whoever runs
-// a result again gets the engine that it had.
+// The default settings of the built-in engines. Results record them because they change between
+// releases, so that rerunning a result uses the same engine configuration as the original.
 
 import { engineNames, loadEngine } from "../../engines/registry.ts";
 import type { Result } from "../../reports/model/result.ts";
@@ -12,7 +12,7 @@ type Settings = EngineDefaults[string]["settings"];
 
 type Raw = Readonly<Record<string, unknown>>;
 
-/** What a run says of its engine. */
+/** The fields of a run that describe its engine. */
 export type EngineRun = Pick<PlannedRun, "engine" | "cacheBytes"> &
   Partial<Pick<PlannedRun, "engineSettings" | "target" | "store" | "cluster">>;
 
@@ -21,12 +21,12 @@ export function isOpened({ store, target }: Pick<EngineRun, "store" | "target">)
   return store === undefined && target !== "remote";
 }
 
-/** By engine, the settings that it has where none are given. */
+/** Returns the default settings of each built-in engine that the runs use. */
 export async function defaultsOf(runs: readonly EngineRun[]): Promise<EngineDefaults> {
   const opened = runs.filter((run) => isOpened(run) && engineNames().includes(run.engine));
   const byEngine = Map.groupBy(opened, ({ engine }) => engine);
   const defaults = [...byEngine].map(async ([engine, its]) => {
-    // The nodes of a cluster share it.
+    // The cache is divided among the nodes of a cluster.
     const caches = its.map(({ cacheBytes, cluster }) => {
       return cluster === undefined ? cacheBytes : Math.floor(cacheBytes / totalOf(cluster.nodes));
     });
@@ -36,7 +36,7 @@ export async function defaultsOf(runs: readonly EngineRun[]): Promise<EngineDefa
   return Object.fromEntries(await Promise.all(defaults));
 }
 
-/** By engine, earlier defaults that are others now. */
+/** For each engine, the recorded defaults that differ from the current ones. */
 export type ChangedDefaults = ReadonlyMap<string, Settings>;
 
 export async function changedDefaults(earlier: EngineDefaults = {}): Promise<ChangedDefaults> {
@@ -52,7 +52,7 @@ export async function changedDefaults(earlier: EngineDefaults = {}): Promise<Cha
   return changed;
 }
 
-/** An experiment file, or a part of it, whose engines have these settings unless it says others. */
+/** Adds `defaults` to the engines of an experiment file or part; explicit settings still win. */
 export function withDefaults(part: Raw, defaults: ChangedDefaults): Raw {
   const engines = [part.engine ?? []].flat().map((entry: unknown) => {
     const { name, ...own } = (typeof entry === "object" ? entry : { name: entry }) as Raw;
@@ -67,7 +67,7 @@ export function withDefaults(part: Raw, defaults: ChangedDefaults): Raw {
   };
 }
 
-/** Those that are the same with each of these caches. */
+/** Returns the engine's defaults that have the same value for all of the given cache sizes. */
 async function settingsOf(engine: string, caches: readonly number[]): Promise<Settings> {
   const { defaults } = await loadEngine(engine);
   const [first = {}, ...others] = caches.map((cacheBytes) => {

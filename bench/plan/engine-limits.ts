@@ -1,5 +1,6 @@
-// What an engine cannot do of what it is asked, by its capabilities. `who` is the engine in the
-// sentence: its name, or "it" behind a name.
+// Checks the settings of a run against the capabilities of an engine. Each check returns the reason
+// why a setting is unsupported, or undefined. `subject` is the grammatical subject of that message:
+// the engine's name, or "it" if the caller prints the name first.
 
 import { type Capabilities, DURABILITIES, type Durability } from "../../engines/engine.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
@@ -15,7 +16,7 @@ export function durabilityLimit(
 ): string | undefined {
   if (supports.durability.includes(durability)) return undefined;
   const given = DURABILITIES.filter((level) => supports.durability.includes(level));
-  return `${who} cannot give durability ${durability}, only ${given.join(", ")}`;
+  return `${who} does not support durability ${durability}, only ${given.join(", ")}`;
 }
 
 export function coldLimit(
@@ -24,28 +25,29 @@ export function coldLimit(
   who = "it",
 ): string | undefined {
   if (!cold || persistent) return undefined;
-  return `${who} keeps nothing in files, and so cannot be cold: leave cold out`;
+  return `${who} does not store data in files, so a cold start is not supported; remove cold`;
 }
 
-/** Each generator has a client at least, whatever the store. */
+/** Checks that each load generator has at least one client. This applies to every store. */
 export function generatorLimit({
   cores = 1,
   clients,
 }: Pick<PlannedRun, "cores" | "clients">): string | undefined {
   if (cores <= clients) return undefined;
-  return `${cores} load generators need as many clients, and there are ${clients}`;
+  return `${cores} load generators require at least ${cores} clients, got ${clients}`;
 }
 
 interface Demand {
+  /** Whether the size is that of a key or of a value. */
   readonly what: "key" | "value";
   readonly bytes: number;
-  /** Origin of the demand, as `line 3 of a.csv`. */
+  /** Where the size comes from, for messages: `line 3 of a.csv`. */
   readonly by: string;
-  /** The setting that it comes from. */
+  /** The setting to report the error at. */
   readonly at: "value" | "trace";
 }
 
-/** Sizes of the longest keys and values of a run. */
+/** Returns the sizes of the longest keys and values of a run. */
 export function demandsOf(
   { name, trace }: Pick<PlannedRun["workload"], "name" | "trace">,
   workload: Workload,
@@ -60,7 +62,7 @@ export function demandsOf(
   return [demand("key", longestKey), demand("value", largestValue), { ...value, by: "`value`" }];
 }
 
-/** The first size that is too large. */
+/** Reports the first key or value size that exceeds the engine's limit. */
 export function sizeLimit(
   supports: Supports<"maxKeyBytes" | "maxValueBytes">,
   demands: readonly Demand[],
@@ -70,8 +72,8 @@ export function sizeLimit(
   const wrong = demands.find(({ what, bytes }) => bytes > limits[what]);
   if (wrong === undefined) return undefined;
   const { what, bytes, by, at } = wrong;
-  const most = `${who} takes ${what}s of up to ${sizeText(limits[what])}`;
-  return { reason: `${most}, and ${by} has ${sizeText(bytes)}`, at };
+  const most = `${who} supports ${what}s of up to ${sizeText(limits[what])}`;
+  return { reason: `${most}, but ${by} requires ${sizeText(bytes)}`, at };
 }
 
 function sizeText(bytes: number): string {

@@ -1,11 +1,12 @@
 // Finds the highest rate at which latencies stay within their limits.
 //
-//  1. The rate is doubled while the limits hold, or halved until they do.
-//  2. Then the middle between the highest successful and the lowest failed rate is tried, until the
-//     two are within 10 %, or no tries are left.
-// The middle is the geometric mean, since the ratio of two rates matters. A rate is successful if
-// all limits hold and no operation failed. Latencies include the lateness of the load generator; if
-// that caused a limit to be exceeded, the row says so.
+//  1. Double the rate while the limits hold, or halve it until they do.
+//  2. Bisect between the highest passing and the lowest failing rate, until the two are within 10 %
+//     of each other or no tries are left.
+//
+// Bisection uses the geometric mean, since only the ratio of two rates matters. A rate passes if
+// all limits hold and no operation failed. Latencies include any delay in the load generator; if
+// that delay caused a limit to be exceeded, a note is added to the row.
 
 import type { Row } from "../../reports/model/result.ts";
 import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
@@ -20,15 +21,15 @@ export type RateSearch = { readonly [Name in (typeof PERCENTILES)[number]]?: num
   readonly tries: number;
 };
 
-/** `p99 under 10 ms` */
+/** Formats the limits: `p99 under 10 ms`. */
 export function limitsText(search: RateSearch): string {
   const limits = PERCENTILES.filter((name) => search[name] !== undefined);
   return limits.map((name) => `${name} under ${search[name]} ms`).join(", ");
 }
 
 /**
- * Resolves to the row of the highest successful rate, with a note on the others. If none was
- * successful, the row is a failure. An interrupted run ends the search with its partial row.
+ * Resolves to the row of the highest passing rate, with a note listing all rates tried. If no rate
+ * passed, the row is a failure. An interrupted run ends the search with its partial row.
  */
 export async function findRate(
   search: RateSearch,
@@ -44,7 +45,7 @@ export async function findRate(
     if (row.partial || row.invalid) return row;
     const isHeld = holds(search, row);
     const p99 = `p99 ${formatNanoseconds(row.latencyNs?.p99)}`;
-    tried.push(`${formatRate(rate)} (${p99}${isHeld ? "" : ", too much"})`);
+    tried.push(`${formatRate(rate)} (${p99}${isHeld ? "" : ", failed"})`);
     if (isHeld) [best, held] = [row, rate];
     else [worst, broke] = [row, rate];
     if (broke / held <= CLOSE_ENOUGH) break;
@@ -52,11 +53,11 @@ export async function findRate(
       held === 0 ? broke / 2 : broke === Number.POSITIVE_INFINITY ? held * 2 : middle(held, broke);
   }
   const limits = limitsText(search);
-  const note = `the highest rate with ${limits}, of those tried: ${tried.join(", ")}`;
+  const note = `highest rate with ${limits} among those tried: ${tried.join(", ")}`;
   const isHarness = worst?.loop.kind === "open" && worst.loop.invalid;
-  const doubt = isHarness ? ["above that rate the load generator was a bottleneck too"] : [];
+  const doubt = isHarness ? ["above that rate, the load generator was also a bottleneck"] : [];
   if (best !== undefined) return { ...best, notes: [...best.notes, note, ...doubt] };
-  return { ...worst!, failure: `no rate was found with ${limits}: tried ${tried.join(", ")}` };
+  return { ...worst!, failure: `no rate achieved ${limits}; tried ${tried.join(", ")}` };
 }
 
 function holds(search: RateSearch, { latencyNs, errors }: Row): boolean {

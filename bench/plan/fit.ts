@@ -1,5 +1,5 @@
-// Checks before anything runs whether the settings of a run are compatible: whether the target
-// supports them, and whether requests can succeed.
+// Checks, before anything runs, that the settings of a run are compatible: that the target supports
+// them, and that requests can succeed.
 
 import { ClusterError } from "../../cluster/errors.ts";
 import { PARTITIONS_MAX } from "../../cluster/ring/fixed-partitions.ts";
@@ -38,20 +38,23 @@ import {
 } from "./engine-limits.ts";
 import type { RunFault } from "./planned-run.ts";
 
-/** An incompatibility of settings. */
+/** A reason why a combination of settings cannot run. */
 export interface Misfit {
   readonly reason: string;
   /** The cause: the name of a setting, or the path of a value in the file. */
   readonly at: string | Path;
-  /** Exact path within the cause. */
+  /** A more precise path, inside `at`, at which to report the error. */
   readonly within?: Path;
-  /** Other settings that contradict the cause: one of them may fit nowhere, and the cause does. */
+  /**
+   * Other settings that conflict with `at`. If the value of `at` works in another combination and
+   * one of these never does, the error is reported at that setting instead.
+   */
   readonly against?: readonly string[];
-  /** Another possible cause, reported when the file does not contain the first. */
+  /** An alternative cause, which is reported if the file does not set `at` explicitly. */
   readonly or?: string;
 }
 
-/** Engines that run on a simulated disk. */
+/** Engines that can run on a simulated disk. */
 export const SIMULATED: readonly string[] = ["hashlog", "lsm", "memory"];
 
 /** Resolves to undefined when the settings are compatible. */
@@ -78,14 +81,18 @@ function computationMisfit(computed: Computation): Misfit | undefined {
     const { n, r, w } = computed;
     const asked = Math.max(r, w);
     if (asked <= n) return undefined;
-    const reason = `${asked} of ${n} replicas cannot answer: give up to ${n}`;
+    const reason = `cannot wait for ${asked} of ${n} replicas; r and w must be at most ${n}`;
     return { reason, at: r === asked ? "r" : "w" };
   }
   if (computed.kind !== "placement" || computed.strategy !== "fixed-partitions") return undefined;
   const { nodes, tokens } = computed;
   if (nodes * tokens <= PARTITIONS_MAX) return undefined;
   const asked = `${nodes} nodes with ${tokens} partitions each`;
-  return { reason: `${asked}: a ring has up to ${PARTITIONS_MAX}`, at: "tokens", or: "nodes" };
+  return {
+    reason: `${asked} exceed the ring's maximum of ${PARTITIONS_MAX} partitions`,
+    at: "tokens",
+    or: "nodes",
+  };
 }
 
 function engineMisfit(run: RunSettings, supports: Capabilities): Misfit | undefined {
@@ -94,13 +101,16 @@ function engineMisfit(run: RunSettings, supports: Capabilities): Misfit | undefi
   const level = durabilityLimit(durability, supports, engine);
   if (level !== undefined) return { reason: level, at: "durability", or: "engine" };
   if (cluster !== undefined && (!supports.persistent || !supports.scan)) {
-    return { reason: `${engine} keeps nothing, or has no scans: no node runs on it`, at: "engine" };
+    return {
+      reason: `${engine} cannot be used in a cluster, which requires persistence and scans`,
+      at: "engine",
+    };
   }
   const warm = coldLimit(run, supports, engine);
   if (warm !== undefined) return { reason: warm, at: "cold", or: "engine" };
   if (target === "sim" && !SIMULATED.includes(engine)) {
     const which = SIMULATED.join(", ");
-    return { reason: `${engine} cannot run in virtual time: ${which} can`, at: "engine" };
+    return { reason: `${engine} cannot run in virtual time; use one of ${which}`, at: "engine" };
   }
   return undefined;
 }
@@ -111,38 +121,44 @@ function coresMisfit(run: RunSettings, supports: Capabilities): Misfit | undefin
   const { target, engine, cores = 1, store, faults, workload } = run;
   if (cores === 1) return undefined;
   if (workload.trace !== undefined && target !== "engine") {
-    const reason = "a trace is replayed by one load generator here: leave cores out";
+    const reason = "this target replays a trace with only one load generator; remove cores";
     return { reason, at: "cores" };
   }
   if (target === "store") {
     const isOwn = store?.address?.includes("#");
     const isHurt = faults.some(({ kind }) => kind !== "command");
     if (isOwn) {
-      const reason = "an adapter of your own is loaded by one load generator: leave cores out";
+      const reason = "a custom adapter supports only one load generator; remove cores";
       return { reason, at: "cores" };
     }
     if (!isHurt) return undefined;
-    const reason = "only one load generator follows a store through faults: leave cores out";
+    const reason = "injecting faults into a store supports only one load generator; remove cores";
     return { reason, at: "cores", or: "faults" };
   }
   if (target === "sim" || target === "process") {
-    return { reason: `target ${target} has one load generator: leave cores out`, at: "cores" };
+    return {
+      reason: `target ${target} supports only one load generator; remove cores`,
+      at: "cores",
+    };
   }
   if (target !== "engine" || canShare({ supports })) return undefined;
-  return { reason: `one thread at a time can use ${engine}: leave cores out`, at: "cores" };
+  return {
+    reason: `${engine} can be used by only one thread at a time; remove cores`,
+    at: "cores",
+  };
 }
 
-/** Whether the servers of a store can be what a run asks for. */
+/** Checks that the servers of an external store can be set up as the run requires. */
 function storeMisfit({ store, faults, memoryBytes }: RunSettings): Misfit | undefined {
   if (store?.start === undefined) {
     if (store === undefined || memoryBytes === undefined) return undefined;
-    const what = "only a store that the run starts can get a limit of memory";
-    return { reason: `${what}: give start, not address, or leave memory out`, at: "memory" };
+    const what = "a memory limit requires a store that ringbench starts";
+    return { reason: `${what}; use start instead of address, or remove memory`, at: "memory" };
   }
   const { nodes, misfit }: LocalKind = LOCAL_KINDS[store.start];
   const counts = countsOf(store.start, store);
   if (counts.nodes > nodes.max) {
-    const reason = `${store.start} can have ${nodes.max} nodes here, and not ${counts.nodes}`;
+    const reason = `${store.start} supports at most ${nodes.max} nodes here, got ${counts.nodes}`;
     return { reason, at: "nodes", or: "replicas" };
   }
   const canCut = faults.some(({ kind }) => kind === "partition");
@@ -159,12 +175,12 @@ function workloadMisfit(
   const tried = trials.makeWorkload(run);
   if ("reason" in tried) return tried;
   const maxValueBytes = target === "engine" ? supports.maxValueBytes : VALUE_BYTES_MAX;
-  // It may have been tried with other sizes.
+  // The cached workload may have been created with a different value size.
   const demands = demandsOf(workload, tried, workload.valueBytes);
   const size = sizeLimit({ ...supports, maxValueBytes }, demands, engine);
   if (size !== undefined) return size;
   const isLinearizable = cluster?.conflicts === "linearizable";
-  // Other stores know what they can once their servers run.
+  // The capabilities of an external store are known only once its servers are running.
   const can = { comparesAndSets: isLinearizable, expires: false };
   const lack = target === "store" ? undefined : lackOf(wishesOf(tried), can);
   if (lack !== undefined) {
@@ -173,7 +189,7 @@ function workloadMisfit(
   const canScan = !isLinearizable && (supports.scan || target === "remote" || target === "store");
   if (canScan || !tried.kinds.includes(OperationKind.scan)) return undefined;
   const who = isLinearizable ? "a linearizable keyspace" : engine;
-  return { reason: `${workload.name} scans, and ${who} has no scans`, at: "name" };
+  return { reason: `${workload.name} requires scans, which ${who} does not support`, at: "name" };
 }
 
 function clusterMisfit(
@@ -188,23 +204,27 @@ function clusterMisfit(
       const reason = `no nodes in data centre ${quoted(dc)}; ${known}`;
       return { reason, at: "n" };
     }
-    if (n > there) return { reason: `N ${n} on ${there} nodes: no node has two copies`, at: "n" };
+    if (n > there) return { reason: `N ${n} requires at least ${n} nodes, got ${there}`, at: "n" };
   }
   const centres = Object.keys(nodes).length;
   if (wanMs > 0 && centres === 1) {
-    const reason = "one data centre has no way to another: name several, as nodes: {eu: 3, us: 3}";
+    const reason = "WAN delay requires several data centres, such as nodes: {eu: 3, us: 3}";
     return { reason, at: "wan" };
   }
   if (wanMs > 0 && target !== "sim") {
-    return { reason: `nobody is far on target ${target}: give sim, or leave wan out`, at: "wan" };
+    return {
+      reason: `WAN delay is not supported on target ${target}; use target sim, or remove wan`,
+      at: "wan",
+    };
   }
   if (target === "process" && (centres > 1 || sloppy)) {
-    const reason = "a cluster in one process has one data centre, and nobody is ever down";
-    return { reason: `${reason}: give target sim`, at: centres > 1 ? "nodes" : "quorum" };
+    const reason = "target process supports neither several data centres nor sloppy quorums";
+    return { reason: `${reason}; use target sim`, at: centres > 1 ? "nodes" : "quorum" };
   }
   if (latency !== undefined && !LATENCY_MODEL_NAMES.includes(latency) && !/[./\\]/.test(latency)) {
     return {
-      reason: `${unknownName("model", latency, LATENCY_MODEL_NAMES)}, or a file`,
+      reason:
+        `${unknownName("model", latency, LATENCY_MODEL_NAMES)} ` + "(a file path is also accepted)",
       at: "latency",
     };
   }
@@ -231,7 +251,7 @@ function quorumMisfit(check: () => void, { read, write }: MeasuredCluster): Misf
   }
 }
 
-/** The message without the name of the keyspace, which does not appear in the file. */
+/** Returns the error's message without the keyspace name, which does not appear in the file. */
 function plainReason(error: unknown): string {
   if (!(error instanceof ClusterError)) throw error;
   return error.message
@@ -253,9 +273,9 @@ const KINDS: Readonly<Record<TargetKind, readonly RunFault["kind"][]>> = {
   computed: [],
 };
 
-const OWN_COMMAND = "a command of your own (kind: command)";
+const OWN_COMMAND = "a custom command (kind: command)";
 
-/** @param path of the faults in the file */
+/** @param path the path of the faults in the file */
 function faultMisfit(run: RunSettings, path: Path): Misfit | undefined {
   const { target, faults, workload, cluster } = run;
   if (faults.length === 0) return undefined;
@@ -266,26 +286,28 @@ function faultMisfit(run: RunSettings, path: Path): Misfit | undefined {
       const able = Object.entries(KINDS).filter(([, kinds]) => kinds.includes(fault.kind));
       const names = able.map(([name]) => name).join(" or ");
       const or = KINDS[target].includes("command") ? `, or ${OWN_COMMAND}` : "";
-      const reason = `${fault.kind} cannot be done to target ${target}: give ${names}${or}`;
+      const reason =
+        `fault ${fault.kind} is not supported on target ` + `${target}; use target ${names}${or}`;
       return { reason, at: path, within: [...path, i, "kind"] };
     }
     if (nodes.size === 0 && fault.kind !== "command") {
-      const what = `only a store that the run starts can get ${fault.kind}`;
-      const reason = `${what}: give start, not address, or ${OWN_COMMAND}`;
+      const what = `fault ${fault.kind} requires a store that ringbench starts`;
+      const reason = `${what}; use start instead of address, or use ${OWN_COMMAND}`;
       return { reason, at: path, within: [...path, i, "kind"] };
     }
     const reason = fault.kind === "command" ? undefined : whomMisfit(fault, nodes, centres);
     if (reason !== undefined) return { reason, at: path, within: [...path, i, "of"] };
     if (fault.kind === "join") for (const newcomer of fault.of) nodes.add(newcomer);
     if (workload.seconds !== undefined && fault.atMs >= workload.seconds * 1000) {
-      const reason = `the run is over after ${workload.seconds} s`;
+      const reason =
+        "the fault would never start, because the run ends " + `after ${workload.seconds} s`;
       return { reason, at: path, within: [...path, i, "at"] };
     }
   }
   return undefined;
 }
 
-/** Names of the nodes, or of the servers of a store. */
+/** Returns the names of the cluster's nodes, or of the store's servers. */
 function namesOf({ cluster, store }: RunSettings): string[] {
   const names = (prefix: string, length: number) => {
     return Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
@@ -305,24 +327,28 @@ function whomMisfit(
     const wrong = of.find((each, i) => each !== `n${nodes.size + i + 1}`);
     return wrong === undefined
       ? undefined
-      : `the next newcomer is n${nodes.size + 1}, not ${wrong}`;
+      : `the next node to join must be n${nodes.size + 1}, got ${wrong}`;
   }
   const known = kind === "dc-loss" ? centres : [...nodes, ...(kind === "partition" ? centres : [])];
   const unknown = of.find((each) => !known.includes(each));
   if (unknown === undefined) return;
   const what = kind === "dc-loss" ? "data centre" : "node";
-  return `no ${what} ${quoted(unknown)}; ${knownNames(unknown, known)}`;
+  return `unknown ${what} ${quoted(unknown)}; ${knownNames(unknown, known)}`;
 }
 
-/** Limits the setup time, which some distributions need for records; errors are the same. */
+/**
+ * Caps the records during validation, since the setup time of some key distributions grows with the
+ * record count. The cap does not affect which errors are found.
+ */
 const RECORDS_TRIED = 100_000;
 
 type WorkloadTrial = Misfit | Workload;
 type EngineTrial = Promise<Misfit | undefined>;
 
 /**
- * Creates each workload once, and opens each engine once with the settings of its run, since only
- * they know their valid settings. Creating a workload takes 100 ms.
+ * Validates settings by creating each workload once and opening each engine once with the settings
+ * of its run, since only workloads and engines can validate their own settings. Results are cached,
+ * because creating a workload takes 100 ms.
  */
 export class Trials {
   readonly #dataParent: string;
@@ -335,12 +361,12 @@ export class Trials {
     this.#dataParent = dataParent;
   }
 
-  /** Takes the numbers of records and operations from the trace, if the workload replays one. */
+  /** Derives the record and operation counts from the trace, if the workload replays one. */
   readTrace(combination: Combination): { combination: Combination; misfit?: Misfit } {
     const { trace: file, ...workload } = combination.workload;
     if (workload.name !== TRACE.name) return { combination: { ...combination, workload } };
     if (file === undefined) {
-      const reason = "workload trace needs a file: {name: trace, trace: operations.csv}";
+      const reason = "the trace workload requires a file: {name: trace, trace: operations.csv}";
       return { combination, misfit: { reason, at: "name" } };
     }
     if (!hasEffect("workload.trace", combination.target)) {
@@ -357,7 +383,7 @@ export class Trials {
   }
 
   makeWorkload({ workload, clients, cores = 1 }: RunSettings): WorkloadTrial {
-    // Other sizes are valid for every workload.
+    // The remaining sizes are valid for every workload, so they are not part of the cache key.
     const { name, properties, compressionRatio, records, trace: file = "" } = workload;
     const key = JSON.stringify([
       name,
@@ -373,7 +399,7 @@ export class Trials {
     return known;
   }
 
-  /** Rejects with the engine's error unless its settings caused it. */
+  /** Resolves to an incompatibility if the engine rejects its settings; rethrows other errors. */
   async openEngine(run: RunSettings): EngineTrial {
     const { engine, engineSettings, durability, cacheBytes, cluster } = run;
     if (Object.keys(engineSettings).length === 0) return;
@@ -395,7 +421,8 @@ export class Trials {
       return undefined;
     } catch (error) {
       if (!(error instanceof EngineError) || error.code !== "ENGINE_OPTION") throw error;
-      // The first setting that the message names is the cause; others contradict it, or are advice.
+      // The first setting that the message names is the cause. Any further settings either conflict
+      // with it or are part of the advice.
       const words = error.message.split(/\W+/);
       const [at = "engine", ...against] = words.filter((word) => Object.hasOwn(settings, word));
       return { reason: error.message, at, against };

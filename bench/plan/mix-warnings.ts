@@ -1,12 +1,12 @@
-// Proportions of operations are weights, as in YCSB: a file that changes one of them changes the
-// others too. These warnings say which mix comes out, and how to get the one that was meant.
+// Operation proportions are weights, as in YCSB, so changing one of them also changes the effective
+// share of the others. These warnings report the effective mix, and how to get the intended one.
 
 import { MIX } from "../../workloads/patterns/mix.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
 import type { RunWorkload } from "./planned-run.ts";
 import { percentText, TRAFFIC_KINDS } from "./traffic.ts";
 
-/** One line for each mix whose proportions were set, and do not add up to 1. */
+/** Returns a warning for each mix whose proportions were set and do not add up to 1. */
 export function mixWarnings(workloads: readonly RunWorkload[]): string[] {
   return [...new Set(workloads.flatMap((workload) => mixWarning(workload) ?? []))];
 }
@@ -27,18 +27,18 @@ function mixWarning({ name, properties }: RunWorkload): string | undefined {
     left.length === 1 && rest >= 0
       ? `set ${left[0]!.property}: ${rest} as well`
       : "set all of them so that they add up to 1";
-  const why = `its proportions add up to ${rounded(sum)}, and count as weights`;
-  return `warning: ${name} has ${percentText(percent)}: ${why}; ${cure}`;
+  const why = `its proportions add up to ${rounded(sum)} and are treated as weights`;
+  return `warning: ${name} runs ${percentText(percent)}: ${why}; ${cure}`;
 }
 
-/** Undefined for a workload without such proportions. */
+/** Returns a lookup for a workload's default proportions; undefined if it has none. */
 function defaultsOf(name: string): ((property: string) => string | undefined) | undefined {
   if (name === MIX.name) return (property) => MIX.properties[property]?.default;
   const preset = PRESETS.find((each) => each.name === name);
   return preset && ((property) => preset.properties[property] ?? "0");
 }
 
-/** Without the last digits of a sum as 0.8 + 0.05. */
+/** Removes the floating-point error from a sum such as 0.8 + 0.05. */
 function rounded(value: number): number {
   return Number(value.toFixed(6));
 }

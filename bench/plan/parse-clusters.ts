@@ -23,24 +23,24 @@ import { combinationsFor, makeRun } from "./combinations.ts";
 const FIELDS = new SpecFields("cluster", [], CLUSTER_SETTINGS);
 
 /**
- * Returns one cluster for each R and W, or level, and none without `--nodes`. Throws UsageError,
- * and ClusterError CLUSTER_SETTINGS for impossible settings.
+ * Returns one cluster for each pair of R and W, or for each level; none without `--nodes`. Throws
+ * UsageError, or a ClusterError with code CLUSTER_SETTINGS for impossible settings.
  */
 export function parseClusters(spec: ClusterSpec, durability: Durability): MeasuredCluster[] {
   if (spec.nodes === undefined) {
-    refuse(spec, [...CLUSTER_FIELDS, ...REQUEST_FIELDS], "is for a cluster: give --nodes too");
+    refuse(spec, [...CLUSTER_FIELDS, ...REQUEST_FIELDS], "requires a cluster; add --nodes");
     return [];
   }
   const clusters = listClusters(spec);
   const names = clusters.map((cluster) => clusterLabel("a cluster", cluster));
   const twice = names.find((name, i) => names.indexOf(name) < i);
   if (twice !== undefined) {
-    throw new UsageError(`${twice} is given twice; for several runs use --repeat`);
+    throw new UsageError(`${twice} is specified twice; use --repeat to run it several times`);
   }
   for (const cluster of clusters) {
     const [nodes, n] = [totalOf(cluster.nodes), totalOf(cluster.replicas)];
     if (n > nodes) {
-      throw new UsageError(`--n ${n} replicas on --nodes ${nodes}: give at least ${n} nodes`);
+      throw new UsageError(`--n ${n} requires at least ${n} nodes, got --nodes ${nodes}`);
     }
     check(spec, cluster, durability);
   }
@@ -48,7 +48,7 @@ export function parseClusters(spec: ClusterSpec, durability: Durability): Measur
 }
 
 /**
- * Reads the request settings for a running cluster. Throws UsageError, and ClusterError
+ * Reads the request settings for a running cluster. Throws UsageError, or a ClusterError with code
  * CLUSTER_SETTINGS for quorums larger than N.
  */
 export function parseRemoteCluster(
@@ -56,9 +56,14 @@ export function parseRemoteCluster(
   { replicas, conflicts, durability }: Keyspace,
   nodes: number,
 ): MeasuredCluster {
-  refuse(spec, CLUSTER_FIELDS, "cannot change a running cluster: use one with this setting");
+  refuse(
+    spec,
+    CLUSTER_FIELDS,
+    "cannot reconfigure a running cluster; use a cluster that has this setting",
+  );
   const [asked, another] = listClusters(spec);
-  if (another !== undefined) throw new UsageError("a run has one level, or one R and W");
+  if (another !== undefined)
+    throw new UsageError("a running cluster accepts only one level, or one pair of R and W");
   // The number of nodes in each data centre is unknown here.
   const placed = { nodes: { [CENTRE]: nodes }, replicas: { [CENTRE]: totalOf(replicas) } };
   const cluster = { ...asked!, ...placed, conflicts };
@@ -66,12 +71,12 @@ export function parseRemoteCluster(
   return cluster;
 }
 
-/** Lists of R and W are pairs: `--r 1,2 --w 3,2` has R 1 with W 3, and R 2 with W 2. */
+/** R and W lists are paired: `--r 1,2 --w 3,2` means R 1 with W 3, and R 2 with W 2. */
 function listClusters(spec: ClusterSpec): MeasuredCluster[] {
   const part = FIELDS.readSettings(spec, { workload: { name: "any" } });
   const { r = [], w = [], ...others } = part.consistency[0]!;
   if (r.length !== w.length) {
-    throw new UsageError(`--r ${r} and --w ${w}: list as many of one as of the other`);
+    throw new UsageError(`--r ${r} and --w ${w} must list the same number of values`);
   }
   const pairs = r.map((read, i) => ({ ...others, r: [read], w: [w[i]!] }));
   const consistency = pairs.length === 0 ? [others] : pairs;
@@ -81,15 +86,15 @@ function listClusters(spec: ClusterSpec): MeasuredCluster[] {
 
 function check(spec: ClusterSpec, cluster: MeasuredCluster, durability: Durability): void {
   if (cluster.conflicts === "linearizable") {
-    refuse(spec, REQUEST_FIELDS, "has no effect with --conflicts linearizable");
+    refuse(spec, REQUEST_FIELDS, "has no effect with --conflicts linearizable; use another policy");
   }
   checkQuorums(keyspaceOf("ycsb", cluster, durability), cluster);
 }
 
-/** Throws UsageError for the first of the flags that is given. */
+/** Throws UsageError if any of the named flags is set, and reports the first. */
 function refuse(spec: ClusterSpec, names: readonly (keyof ClusterSpec)[], why: string): void {
   const given = names.find((name) => spec[name] !== undefined);
   if (given === undefined) return;
   const flag = given === "fanOut" ? "fan-out" : given;
-  throw new UsageError(`--${flag} ${why}, or leave it out`);
+  throw new UsageError(`--${flag} ${why}, or remove --${flag}`);
 }

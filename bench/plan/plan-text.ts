@@ -14,14 +14,14 @@ import type { ExperimentPlan, ExperimentRun, Factors } from "./plan.ts";
 const RUNS_SHOWN = 200;
 const VALUES_SHOWN = 12;
 
-/** `r 1, w 2`; "" when nothing varies. */
+/** Formats the settings that vary, as in `r 1, w 2`; empty if nothing varies. */
 export function factorsText(factors: Factors): string {
   return Object.entries(factors)
     .map(([name, value]) => `${name} ${value}`)
     .join(", ");
 }
 
-/** Settings that the label of a run has already, besides those of its engine. */
+/** Settings that the label of a run already includes, in addition to its engine settings. */
 const LABELLED = "engine workload target store nodes n r w reads writes".split(" ");
 
 /** Adds the settings that vary to each label: `lsm workloada, valueBytes 400`. */
@@ -44,8 +44,9 @@ export function withFactors(
 
 /**
  * Summarizes the plan in a few lines.
- * @param left runs that are not yet completed.
- * @param leftMs estimate of their time.
+ *
+ * @param left the runs that have not completed yet
+ * @param leftMs the estimated duration of those runs
  */
 export function planSummary(
   { runs, leftOut }: ExperimentPlan,
@@ -59,13 +60,13 @@ export function planSummary(
   const done = runs.length - left.length;
   const estimate = formatRoughly(leftMs);
   return [
-    `${counted(runs.length, "run")}: ${counted(settings, "setting")}, ` +
+    `${counted(runs.length, "run")}: ${counted(settings, "configuration")}, ` +
       `${repeats === 1 ? "each once" : times}${left.length === 0 ? "" : `; about ${estimate}`}`,
     ...(done === 0
       ? []
-      : [`${formatCount(done)} of them ${done === 1 ? "is" : "are"} done already`]),
+      : [`${formatCount(done)} of them ${done === 1 ? "is" : "are"} already complete`]),
     ...factorLines(runs),
-    ...leftOut.map((reason) => `left out: ${reason}`),
+    ...leftOut.map((reason) => `skipped: ${reason}`),
     ...mixWarnings(runs.map(({ workload }) => workload)),
   ];
 }
@@ -83,17 +84,18 @@ export function planDetails(plan: ExperimentPlan, title?: string): string[] {
   const commands = commandsIn(plan.runs).map(({ when, words }) => {
     return `  ${when}: ${formatCommand(words)}`;
   });
-  const told = commands.length === 0 ? [] : ["", "commands, with --allow-commands:", ...commands];
+  const told =
+    commands.length === 0 ? [] : ["", "commands (require --allow-commands):", ...commands];
   return [...named, "", ...shown, ...rest, ...told];
 }
 
 interface TimedCommand {
-  /** `at 5 s`, or `3 s later` for one that undoes the one before. */
+  /** `at 5 s`, or `3 s later` for a command that undoes the previous one. */
   readonly when: string;
   readonly words: readonly string[];
 }
 
-/** The commands among the faults, each timeline once. */
+/** Lists the commands of the `command` faults. Identical timelines are listed once. */
 export function commandsIn(runs: readonly ExperimentRun[]): TimedCommand[] {
   const timelines = new Map(runs.map(({ faults }) => [JSON.stringify(faults), faults]));
   return [...timelines.values()].flat().flatMap(({ atMs, forMs, run, undo }) => {

@@ -1,14 +1,14 @@
 // Plans the runs of an experiment.
 //
 // For each of its parts:
-//  1. For each target, one value of each list is combined with one of every other.
-//  2. Combinations that cannot run are skipped with a reason. A value that fits in none of them is
-//     a mistake in the file.
-//  3. Combinations that lead to the same run count once.
+//  1. For each target, build the Cartesian product of the lists of settings.
+//  2. Skip the combinations that cannot run, recording the reason. A value that works in no
+//     combination is an error in the file.
+//  3. Deduplicate combinations that lead to the same run.
 // For all parts together:
-//  4. Every run gets its own seed, derived from the seed of the file.
-//  5. Each repeat runs all settings in a new random order, so that gradual changes of the machine
-//     affect all of them alike. Runs in virtual time are immune to that, and come last.
+//  4. Give every run its own seed, derived from the seed of the file.
+//  5. Run each repeat in a new random order, so that drift in the machine's performance affects all
+//     configurations alike. Runs in virtual time are immune to drift, and come last.
 
 import type { Capabilities } from "../../engines/engine.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
@@ -40,7 +40,7 @@ import type { PlannedRun } from "./planned-run.ts";
 export interface ExperimentRun extends PlannedRun {
   /** Settings in which the run differs from others; equal for its repeats. */
   readonly factors: Factors;
-  /** Search for the highest rate, starting with that of the offer. */
+  /** Parameters of the search for the highest rate, which starts at the rate in `offer`. */
   readonly search?: RateSearch;
 }
 
@@ -54,9 +54,9 @@ export interface ExperimentPlan {
 const SEED_MAX = 2 ** 31;
 
 /**
- * Rejects with ExperimentError for a value that fits nowhere.
+ * Rejects with ExperimentError if a value works in no combination.
  *
- * @param engines abilities of each engine; engines not listed are skipped.
+ * @param engines the capabilities of each engine; engines not listed are skipped.
  * @param dataParent folder in which engines are opened once to validate their settings.
  */
 export async function planRuns(
@@ -96,7 +96,7 @@ export async function planRuns(
   return { runs: inOrder, leftOut };
 }
 
-/** A random permutation of the numbers from 0 to count - 1 (Fisher and Yates). */
+/** Returns a random permutation of the numbers from 0 to count - 1 (Fisher-Yates). */
 function shuffled(count: number, random: Random): number[] {
   const places = Array.from({ length: count }, (_, i) => i);
   for (let last = count - 1; last > 0; last--) {
@@ -113,7 +113,7 @@ interface CombinedRun {
   readonly combination: Combination;
 }
 
-/** Leaves out runs that repeat others, and adds the settings in which the rest differ. */
+/** Removes duplicate runs, and annotates each remaining run with the settings that vary. */
 export function distinctRuns<Run extends CombinedRun>(
   all: readonly Run[],
 ): (Run & { readonly factors: Factors })[] {
@@ -129,13 +129,13 @@ export function distinctRuns<Run extends CombinedRun>(
   return distinct.map((each, i) => ({ ...each, factors: { ...telling[i], ...names[i] } }));
 }
 
-/** Names of entries by their group, as a run is told from others. */
+/** Returns the aliases (`as`) of a combination's entries by group, to distinguish runs. */
 function namesOf(combination: Combination): Factors {
   const names = NAMED_GROUPS.map((group) => [group, combination[`${group}.as`]] as const);
   return Object.fromEntries(names.filter(([, as]) => as !== undefined)) as Factors;
 }
 
-/** Leaves out settings that follow from the name of an entry, if all of its group have one. */
+/** Drops settings that an alias already determines, if every entry of its group has an alias. */
 function withoutNamed(all: readonly Factors[], names: readonly Factors[]): Factors[] {
   const groups = NAMED_GROUPS.filter((group) => names.every((each) => each[group] !== undefined));
   const settings = new Set(all.flatMap((each) => Object.keys(each)));
@@ -152,24 +152,24 @@ function withoutNamed(all: readonly Factors[], names: readonly Factors[]): Facto
   return all.map((each) => only(each, left));
 }
 
-/** What rows say by the name of their engine. */
+/** Matches the settings that are part of a row's engine name, and are therefore never dropped. */
 const OF_ENGINES = /^(engine|target)$|\./;
 
 interface Setting {
   readonly run: RunSettings;
-  /** The settings in which it differs from others of its part, and the name of the part. */
+  /** The settings that distinguish it from the rest of its part, and the name of the part. */
   readonly factors: Factors;
   readonly search: RateSearch | undefined;
   readonly repeat: number;
 }
 
-/** An impossible combination, and a choice that causes it. */
+/** A combination that cannot run, and the path of the value that causes this. */
 interface Refused {
   readonly misfit: Misfit;
   readonly path: Path;
 }
 
-/** Finds settings that our engines do not have, once each, however many values they have. */
+/** Finds unknown settings of built-in engines. Each is reported once, not once per value. */
 async function unknownSettings(
   { settings }: ExperimentPart,
   engines: ReadonlyMap<string, Capabilities>,
@@ -187,7 +187,7 @@ async function unknownSettings(
   return (await Promise.all(wrong)).flat();
 }
 
-/** Rejects with ExperimentError for a value that fits nowhere. */
+/** Lists a part's runnable configurations. Rejects with ExperimentError if a value is in none. */
 async function fittingSettings(
   part: ExperimentPart,
   engines: ReadonlyMap<string, Capabilities>,
@@ -239,7 +239,7 @@ function allCombinations({
     });
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    const message = `${error.message}: take values out of the lists`;
+    const message = `${error.message}; remove some values from the lists`;
     throw new ExperimentError([{ position: place.positionOf([]), message }]);
   }
 }
@@ -249,7 +249,7 @@ function pathOf({ at }: Pick<Misfit, "at">, places: readonly Path[]): Path {
   return places.find((place) => place.at(-2) === at) ?? [];
 }
 
-/** Reports the last mistake per position, usually that of the most permissive combination. */
+/** Reports the last error per position, usually that of the most permissive combination. */
 function mistakesOf(wrong: readonly Refused[], place: PartPlace): Mistake[] {
   const last = new Map<string, Mistake>();
   for (const { misfit, path } of wrong) {
@@ -262,10 +262,10 @@ function mistakesOf(wrong: readonly Refused[], place: PartPlace): Mistake[] {
 
 // Settings that distinguish runs
 
-/** Settings by their names in the file. */
+/** Setting values, keyed by their names in the file. */
 export type Factors = Readonly<Record<string, string | number>>;
 
-/** All settings of a run, with values short enough for a legend. */
+/** Returns all settings of a run, with values short enough for a legend. */
 function factorsOf(run: RunSettings, combination: Combination): Factors {
   if (run.computed !== undefined) {
     const { kind: _, ...settings } = run.computed;
@@ -279,18 +279,18 @@ function factorsOf(run: RunSettings, combination: Combination): Factors {
     target: run.target,
     engine: run.as ?? run.engine,
     ...storeFactors(run),
-    ...engineSettings(run),
+    ...getEngineFactors(run),
     durability: run.durability,
     cacheBytes: run.cacheBytes,
     ...(run.memoryBytes === undefined ? {} : { memoryBytes: run.memoryBytes }),
     ...(cluster === undefined ? {} : clusterFactors(cluster)),
     workload: name,
     ...factorsIn(
-      // Runs that end by the clock have 0 operations.
+      // A run that is limited only by time has `operations` set to 0.
       { ...run, ...sizes, operations: sizes.operations || undefined },
       { ...sizes, ...asked },
     ),
-    // A run leaves out the default ratio, which in a list is a value like the others.
+    // A run omits the default ratio, but as a list value it must appear like any other.
     ...(asked.compressionRatio !== undefined && { compressionRatio: asked.compressionRatio }),
     ...(warmup === undefined ? {} : { warmupOperations }),
     ...properties,
@@ -304,8 +304,8 @@ function factorsOf(run: RunSettings, combination: Combination): Factors {
 }
 
 /**
- * Keeps the settings that have several values. If two runs would become equal, because one of them
- * lacks a setting, the settings in which they differ are added.
+ * Keeps only the settings that have several values. If two runs would then look identical, because
+ * a setting is missing from one of them, the settings in which they differ are kept too.
  */
 function differing(all: readonly Factors[]): Factors[] {
   const names = [...new Set(all.flatMap((settings) => Object.keys(settings)))];
@@ -350,9 +350,10 @@ function storeFactors({ store }: RunSettings): Factors {
 }
 
 /**
- * The values that a run has for the settings of a group, by the run's names for them.
+ * Returns a run's effective values for the settings of a group, under the run's field names.
  *
- * @param asked also holds what a target does not know, and switches that are off
+ * @param asked the group as specified, including settings that the target ignores and boolean
+ *        settings that are off
  */
 function factorsIn(run: object, asked: object): Factors {
   const has = run as Readonly<Record<string, unknown>>;
@@ -363,7 +364,7 @@ function factorsIn(run: object, asked: object): Factors {
 }
 
 /** Names settings as in `--setting`, since two engines may use a name with different meanings. */
-function engineSettings({ engine, engineSettings }: RunSettings): Factors {
+function getEngineFactors({ engine, engineSettings }: RunSettings): Factors {
   const own = Object.entries(engineSettings).map(([name, value]) => {
     return [`${engine}.${name}`, typeof value === "boolean" ? String(value) : value];
   });

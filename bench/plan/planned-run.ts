@@ -1,5 +1,6 @@
-// Runs and starts as plain data with everything that affects the measurement. Runs that differ only
-// in `repeat` and `seed` are repeats of each other.
+// Plain-data descriptions of runs, and of trials (the runs that share one engine process), with
+// everything that affects the measurement. Runs that differ only in `repeat` and `seed` are repeats
+// of each other.
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
 import type { Offer } from "../measure/offer.ts";
@@ -9,7 +10,7 @@ import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { LocalStore } from "../stores/served/start-local.ts";
 
-/** Settings that rows have no field for, by their names in experiment files. */
+/** Settings without a dedicated row field, keyed by their names in experiment files. */
 export type Conditions = Readonly<Record<string, string | number | boolean>>;
 
 export interface RunWorkload {
@@ -19,9 +20,9 @@ export interface RunWorkload {
   /** Measured operations; 0 for as many as fit into `seconds`. */
   readonly operations: number;
   readonly warmupOperations: number;
-  /** Time limit for the measured part; the default is none. */
+  /** Time limit for the measured phase; the default is none. */
   readonly seconds?: number;
-  /** Warms up for a time instead, which is no part of the row. Needs 0 `operations`. */
+  /** Duration of a timed warm-up, which the row excludes. Requires `operations` to be 0. */
   readonly warmupSeconds?: number;
   readonly valueBytes: number;
   /** Compressed size / original size of values, 0 to 1; absent for the workload's default. */
@@ -31,36 +32,38 @@ export interface RunWorkload {
   /** File of the operations that the workload `trace` replays. */
   readonly trace?: string;
   readonly conditions?: Conditions;
-  /** All properties of a workload of YCSB that may have any name. They decide over the others. */
+  /** The raw properties of a YCSB core workload. If present, they override the other fields. */
   readonly core?: SharedCore;
-  /** For a benchmark of db_bench: how another client overwrites keys meanwhile, if one does. */
+  /**
+   * For a db_bench benchmark: the optional background writer that overwrites keys during the run.
+   */
   readonly dbBench?: { readonly writer?: { readonly seed: number; readonly opsPerSec?: number } };
 }
 
 /**
- * What a run finds in the store: exactly the records of its workload, none, or what the runs before
- * it have left, which is all records if there were none.
+ * The contents of the store when a run starts: exactly the records of its workload, no records, or
+ * whatever the previous runs left behind (all records if this is the first run).
  */
 type FoundState = "filled" | "empty" | "as-left";
 
-/** How often a client repeats an insert that fails, and whether it then goes on. */
+/** How often a client retries a failed insert, and whether it continues afterwards. */
 export interface RetryPlan {
   /** Number of retries. */
   readonly limit: number;
-  /** Mean pause before each. */
+  /** Mean pause before each retry. */
   readonly pauseSec: number;
-  /** Whether it goes on with the next record after the last retry; else the run ends. */
+  /** Whether to continue with the next record after the last retry, instead of ending the run. */
   readonly keepGoing: boolean;
 }
 
-/** A fault to inject into the cluster. Times count from the start of the measured part. */
+/** A fault to inject into the cluster. Times are relative to the start of the measured phase. */
 export interface RunFault {
-  readonly kind: // `pause` stops the process without ending it.
+  readonly kind: // `pause` suspends the process without terminating it.
     | ("kill" | "restart" | "pause" | "partition" | "slow" | "dc-loss")
     | ("disk-loss" | "join" | "leave")
-    // Makes a server of a store the one that takes writes.
+    // Promotes a server of an external store to primary.
     | "promote"
-    // Runs a command of the user.
+    // Runs a user-supplied command.
     | "command";
   readonly atMs: number;
   /** Duration; the default is to the end of the run. */
@@ -69,30 +72,33 @@ export interface RunFault {
   readonly of: readonly string[];
   /** For `slow`: how many times slower the nodes become. */
   readonly factor?: number;
-  /** For `command`: the program and its arguments, and those that undo what they did. */
+  /** For `command`: the program and its arguments. `undo` is the command that reverts it. */
   readonly run?: readonly string[];
   readonly undo?: readonly string[];
 }
 
-/** Another database: one that runs at an address, or servers that are started. */
+/** An external database: either running at an address, or started by ringbench. */
 export interface PlannedStore {
   readonly address?: string;
   readonly start?: LocalStore;
-  /** With `start`, servers that take writes; the default is 1. */
+  /** With `start`: the number of servers that accept writes; the default is 1. */
   readonly nodes?: number;
-  /** Servers beside each of them. */
+  /** The number of replicas of each of those servers. */
   readonly replicas: number;
-  /** Levels of consistency, by the store's own names. */
+  /** Consistency levels, using the store's own names for them. */
   readonly reads?: string;
   readonly writes?: string;
-  /** Where its records are, and stay after the start. Default: a new place that ends with it. */
+  /**
+   * The namespace that holds the records, which is kept after the trial. By default, a temporary
+   * namespace is created and then dropped.
+   */
   readonly space?: string;
 }
 
-/** How the store is asked: what the settings of `load` come to. */
+/** How the store is loaded: the resolved form of the `load` settings. */
 export interface PlannedLoad {
   readonly clients: number;
-  /** Number of load generators; absent where none was asked for, which is one. */
+  /** Number of load generators; absent if not specified, which means one. */
   readonly cores?: number;
   readonly offer: Offer;
   /** Whether writes to an engine wait until no compaction is due. Default: false. */
@@ -111,17 +117,17 @@ export interface PlannedRun extends PlannedLoad {
   readonly addresses?: readonly string[];
   /** Name of the engine, or of another database. */
   readonly engine: string;
-  /** Name of its entry in an experiment file, for its row. */
+  /** The alias of the engine's entry in an experiment file, used to label the row. */
   readonly as?: string;
   readonly store?: PlannedStore;
-  /** For target `computed`, whose other fields say nothing. */
+  /** For target `computed`, in which case the other fields are placeholders. */
   readonly computed?: Computation;
-  /** Settings by the engine's own names, which apply to every node. */
+  /** Engine-specific settings, which apply to every node. */
   readonly engineSettings: EngineOptions["settings"];
   readonly durability: Durability;
   readonly cacheBytes: number;
   /**
-   * Limit for the memory of each process of the store, with the page cache of its files. Default:
+   * Memory limit for each process of the store, including the page cache of its files. Default:
    * none.
    */
   readonly memoryBytes?: number;
@@ -129,28 +135,25 @@ export interface PlannedRun extends PlannedLoad {
   readonly cluster?: MeasuredCluster;
   readonly workload: RunWorkload;
   readonly faults: readonly RunFault[];
-  /** Default: filled. */
+  /** The state in which the run expects to find the store. Default: filled. */
   readonly finds?: FoundState;
-  /** Whether the load of the records is measured, and not the workload's operations. */
+  /** Whether the run measures loading the records instead of the workload's operations. */
   readonly isLoad?: boolean;
-  /** For a measured load. Default: no retries. */
+  /** The retry policy for inserts when `isLoad` is set. Default: no retries. */
   readonly insertRetry?: RetryPlan;
   /** Whether an open loop waits only by spinning. Default: false. */
   readonly spin?: boolean;
-  /** Whether a fatal error comes after a row with the figures so far. Default: there is no row. */
+  /** Whether a fatal error still produces a row with the metrics so far. Default: false. */
   readonly keepsFailed?: boolean;
-  /** Whether compactions that earlier writes have left may still run beside it. Default: false. */
+  /** Whether compactions pending from earlier writes may overlap with the run. Default: false. */
   readonly isUnsettled?: boolean;
-  /**
-   * Whether it begins with a store that was opened anew, and none of its pages in memory. Default:
-   * false.
-   */
+  /** Whether the run starts on a reopened store with nothing in the page cache. Default: false. */
   readonly cold?: boolean;
   /** Whether latencies are measured. Default: true. */
   readonly latency?: boolean;
-  /** Whether stale reads and lost writes are looked for, which costs time. Default: true. */
+  /** Whether to check for stale reads and lost writes, which takes time. Default: true. */
   readonly isJudged?: boolean;
-  /** For its row. */
+  /** Notes to add to the run's row. */
   readonly notes?: readonly string[];
 }
 
@@ -160,28 +163,29 @@ export interface RecordChanges {
   readonly deleted: number;
 }
 
-/** The folder of an engine that stays after a start. */
+/** An engine's data folder that is kept after a trial. */
 export interface KeptFolder {
   readonly dir: string;
-  /** Changes by earlier starts; absent for a folder that is loaded first. */
+  /** Changes made by earlier trials; absent if the folder still has to be loaded. */
   readonly changes?: RecordChanges;
-  /** In what it differs from a store that is loaded for its runs, for their rows. */
+  /** Notes for the rows on how this store differs from a freshly loaded one. */
   readonly notes?: readonly string[];
 }
 
 /**
- * Runs on one store in one process, one after the other. All that makes the store is the same in
- * each of them, except for the durability of an engine.
+ * A trial: runs that execute sequentially on one store in one process. All of them must have the
+ * same store settings, except for the engine's durability.
  */
 export interface PlannedStart {
   readonly runs: readonly PlannedRun[];
-  /** Small runs before these, without rows, since V8 compiles only what has run for a while. */
+  /** Short warm-up runs that produce no rows, because V8 optimises only code that is hot. */
   readonly rehearsal?: readonly PlannedRun[];
-  /** Default: a folder that ends with the start, so that nothing in it has to last. */
+  /** Default: a temporary folder that is removed after the trial, so its data need not persist. */
   readonly kept?: KeptFolder;
   /**
-   * Whether it is one of several on a kept folder, each of which ends with `kill -9`. What the
-   * engine does after its runs is then in no row, since it may belong to several. Default: false.
+   * Whether this is one of several trials on a kept folder, each of which ends with `kill -9`.
+   * Background work after the runs is then not attributed to any row, since it may stem from
+   * several trials. Default: false.
    */
   readonly isSample?: boolean;
 }

@@ -1,10 +1,10 @@
-// The reader's traffic: shares of operations, sizes and skew, as people say them, become the
-// properties of the workload `mix`.
+// Converts the user's description of their traffic (operation percentages, sizes and skew) to the
+// properties of the `mix` workload.
 
 import { WorkloadError } from "../../workloads/errors.ts";
 import { findPreset } from "../../workloads/ycsb/presets.ts";
 
-/** Kinds of operation with their flag, their property and their name in a sentence. */
+/** The kinds of operation, each with its flag, its workload property and its name in messages. */
 export const TRAFFIC_KINDS = [
   { flag: "reads", property: "readproportion", text: "reads" },
   { flag: "updates", property: "updateproportion", text: "updates" },
@@ -17,13 +17,13 @@ export const TRAFFIC_KINDS = [
 type Kind = (typeof TRAFFIC_KINDS)[number]["flag"];
 
 export interface TrafficWords {
-  /** Percent by kind of operation; at most one of reads and updates may be left to the rest. */
+  /** Percentage by kind of operation. Any remainder is assigned to either reads or updates. */
   readonly percent: Readonly<Partial<Record<Kind, number>>>;
-  /** A core workload of YCSB, whose shares hold where no other is given. */
+  /** A YCSB core workload that supplies the percentages that are not specified. */
   readonly like?: string;
   readonly scanLength?: number;
   readonly keyBytes?: number;
-  /** Exponent of the Zipf law, 0 for none, or the newest records most often. */
+  /** The Zipf exponent (0 for uniform), or "latest" to favour the newest records. */
   readonly skew?: number | "latest";
 }
 
@@ -31,11 +31,11 @@ export interface Traffic {
   /** The properties of the workload `mix`. */
   readonly properties: Readonly<Record<string, string>>;
   readonly isWriting: boolean;
-  /** "80 % reads, 20 % updates". */
+  /** A description of the mix, such as "80 % reads, 20 % updates". */
   readonly text: string;
 }
 
-/** Throws WORKLOAD_VALUE for shares that do not add up. */
+/** Throws a WorkloadError (WORKLOAD_VALUE) if the percentages are inconsistent. */
 export function trafficOf(words: TrafficWords): Traffic {
   const preset = words.like === undefined ? undefined : findPreset(words.like).properties;
   const given = { ...sharesOf(preset), ...words.percent };
@@ -44,8 +44,8 @@ export function trafficOf(words: TrafficWords): Traffic {
   if (deletes > inserts) {
     throw new WorkloadError(
       "WORKLOAD_VALUE",
-      `${deletes} % deletes and ${inserts} % inserts would empty the store: ` +
-        `give at least --inserts ${deletes}%`,
+      `${deletes} % deletes and ${inserts} % inserts would empty the store; use at least ` +
+        `--inserts ${deletes}%`,
     );
   }
   const used = TRAFFIC_KINDS.filter(({ flag }) => (shares[flag] ?? 0) > 0);
@@ -65,7 +65,7 @@ export function trafficOf(words: TrafficWords): Traffic {
   };
 }
 
-/** "80 % reads, 20 % updates". */
+/** A description of the mix, such as "80 % reads, 20 % updates". */
 export function percentText(shares: TrafficWords["percent"]): string {
   const used = TRAFFIC_KINDS.filter(({ flag }) => (shares[flag] ?? 0) > 0);
   return used.map(({ flag, text }) => `${Number(shares[flag]!.toFixed(2))} % ${text}`).join(", ");
@@ -81,7 +81,7 @@ function sharesOf(preset: Readonly<Record<string, string>> | undefined) {
   ) as Partial<Record<Kind, number>>;
 }
 
-/** Gives the rest to reads, or to updates if the reads are given. */
+/** Assigns the remainder up to 100 % to reads, or to updates if reads are specified. */
 function complete(given: Partial<Record<Kind, number>>): Partial<Record<Kind, number>> {
   const sum = Object.values(given).reduce((total, each) => total + each, 0);
   if (sum === 0 && Object.keys(given).length === 0) return { reads: 50, updates: 50 };
@@ -90,5 +90,8 @@ function complete(given: Partial<Record<Kind, number>>): Partial<Record<Kind, nu
   if (sum < 100 && rest !== undefined) return { ...given, [rest]: 100 - sum };
   const all = Object.entries(given).map(([kind, share]) => `--${kind} ${share}%`);
   const total = Number(sum.toFixed(2));
-  throw new WorkloadError("WORKLOAD_VALUE", `${all.join(" ")} add up to ${total} %, not to 100 %`);
+  throw new WorkloadError(
+    "WORKLOAD_VALUE",
+    `${all.join(" ")} must add up to 100 %, got ${total} %`,
+  );
 }

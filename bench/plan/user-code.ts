@@ -1,4 +1,5 @@
-// Code of the user in runs: an engine, a compaction policy of `lsm`, or the adapter of a database.
+// Finds the user-supplied code in runs: an engine, an `lsm` compaction policy, or a database
+// adapter.
 
 import { policyNames } from "../../engines/lsm/policies/load.ts";
 import { engineNames } from "../../engines/registry.ts";
@@ -7,7 +8,7 @@ import type { PlannedRun } from "./planned-run.ts";
 
 type OwnSettings = Readonly<Record<string, unknown>>;
 
-/** Paths and packages, as the run names them. */
+/** Returns the paths or package names of the user's engine or compaction policy, as specified. */
 export function codeOf(engine: string, settings: OwnSettings = {}): string[] {
   if (!engineNames().includes(engine)) return [engine];
   const { compaction } = settings;
@@ -18,24 +19,26 @@ export function codeOf(engine: string, settings: OwnSettings = {}): string[] {
     .filter((name) => !policyNames().includes(name));
 }
 
-/** The module in an address such as `./mine.ts#mine://HOST:PORT`, if the run has one. */
+/** Returns the module in an address such as `./mine.ts#mine://HOST:PORT`, if the run has one. */
 export function storeAdapter({ store }: Pick<PlannedRun, "store">): string[] {
   const [, module] = OF_MODULE.exec(store?.address ?? "") ?? [];
   return module === undefined ? [] : [module];
 }
 
-/** The model of latencies of a simulated cluster, which may be the name of a file. */
+/** Returns the latency model of a simulated cluster, which may be a file name. */
 export function latencyInput({ cluster }: Pick<PlannedRun, "cluster">): string[] {
   return cluster?.latency === undefined ? [] : [cluster.latency];
 }
 
-/** A module or input file of the user, and the hash of its text and its imports. */
+/** A user-supplied module or input file, with a hash that covers its contents and its imports. */
 export interface CodeFile {
   readonly path: string;
   readonly sha256: string;
 }
 
-/** The hashes of the files of a run, which is another run once one of them has changed. */
+/**
+ * Returns the hashes of the files that a run uses. Changing any of them makes it a different run.
+ */
 export function codeHashes(
   run: Pick<PlannedRun, "engine" | "engineSettings" | "store" | "cluster">,
   files: readonly CodeFile[],

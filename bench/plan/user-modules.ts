@@ -1,5 +1,5 @@
-// Finds the files of a user's module: the module itself, and all that it imports by relative paths.
-// The files are only read, never executed.
+// Finds the files of a user's module: the module itself, and every file that it imports by relative
+// paths. The files are only read, never executed.
 
 import fs from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
@@ -15,7 +15,7 @@ export type UserModule = NonNullable<Result["modules"]>[number];
 
 type CodeRun = Omit<EngineRun, "cacheBytes">;
 
-/** The engines and policies of the user with their imports, as a result records them. */
+/** Collects the user's engines and policies with their imports, as a result records them. */
 export function collectModules(runs: readonly CodeRun[], withCode: boolean): UserModule[] {
   const byPath = new Map<string, UserModule>();
   for (const { code, ...module } of moduleNames(runs).flatMap(readModule)) {
@@ -30,12 +30,12 @@ export function collectModules(runs: readonly CodeRun[], withCode: boolean): Use
   return [...byPath.values()];
 }
 
-/** One hash for each module of the user that the runs load, which covers its imports. */
+/** Returns one hash per user module that the runs load. The hash covers the module's imports. */
 export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
   return hashFiles([...moduleNames(runs), ...runs.flatMap(storeAdapter)]);
 }
 
-/** The hashes of the code, and of the files of latencies, which runs read by their names. */
+/** Returns the hashes of the user's code and of the latency files that the runs refer to. */
 export function hashInputs(runs: readonly CodeRun[]): CodeFile[] {
   return [...hashCode(runs), ...hashFiles(runs.flatMap(latencyInput))];
 }
@@ -58,14 +58,14 @@ function moduleNames(runs: readonly CodeRun[]): string[] {
   return [...new Set(names)];
 }
 
-/** The path in the name of a module, which may be a `file:` URL. */
+/** Converts a module name, which may be a `file:` URL, to a path. */
 export function modulePath(name: string): string {
   return name.startsWith("file:") ? fileURLToPath(name) : name;
 }
 
 /**
- * Returns the module followed by its direct and indirect imports, or nothing if the name is not
- * that of a file. The path of an import is relative if the name is.
+ * Returns the module followed by its direct and indirect imports, or an empty list if `name` is not
+ * a file. The paths of the imports are relative if `name` is relative.
  */
 export function readModule(name: string): UserModule[] {
   const entry = modulePath(name);
@@ -74,7 +74,7 @@ export function readModule(name: string): UserModule[] {
   const visit = (shown: string, file: string, importers: readonly string[]): void => {
     // Node resolves imports from the target of a symbolic link.
     const real = fs.realpathSync(file);
-    // A link to a parent folder gives the files of a cycle ever longer paths.
+    // With a symlink to a parent folder, an import cycle would produce ever longer paths.
     if (found.has(shown) || importers.indexOf(real) !== importers.lastIndexOf(real)) return;
     const bytes = fs.readFileSync(real);
     const code = BINARY.test(real) ? undefined : bytes.toString();
@@ -92,7 +92,7 @@ export function readModule(name: string): UserModule[] {
   return [{ ...first!, path: name, ...(imports.length > 0 && { imports }) }, ...imported];
 }
 
-/** Writes a path so that it is not taken for the name of a package. */
+/** Formats a path so that it cannot be mistaken for a package name. */
 export function asSpecifier(file: string): string {
   return path.isAbsolute(file) || file.startsWith("../") ? file : `./${file}`;
 }
@@ -104,17 +104,18 @@ function findSpecifiers(file: string, code: string): string[] {
   initSync();
   try {
     const script = /\.[cm]?ts$/.test(file) ? stripTypes(code) : code;
-    // The lexer knows only `import`. It skips what this changes in comments and strings.
+    // The lexer recognises only `import`, so `require` is rewritten to it. Matches inside comments
+    // and strings are harmless, because the lexer skips those.
     const [imports] = parse(script.replaceAll(/(?<![\w$])require(?=\s*\()/g, "import"));
     return imports.flatMap(({ n }) => (n !== undefined && /^\.\.?(?:\/|$)/.test(n) ? [n] : []));
   } catch {
-    // Node cannot load such a file either, and its error names the position.
+    // Node cannot load this file either, and will report the position of the syntax error.
     return [];
   }
 }
 
 function stripTypes(code: string): string {
-  // Node warns that the function is experimental, although it strips types in the same way itself.
+  // Suppress Node's warning that this API is experimental; Node itself strips types the same way.
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {
@@ -124,10 +125,10 @@ function stripTypes(code: string): string {
   }
 }
 
-/** The endings that `require` tries. */
+/** The suffixes that `require` tries. */
 const ENDINGS = ["", ".js", ".json", ".node", "/index.js", "/index.json", "/index.node"];
 
-/** The path from the folder of the importer; undefined if the file is missing. */
+/** Returns the import's path relative to the importer's folder; undefined if it is missing. */
 function resolveImport(importer: string, specifier: string): string | undefined {
   const dir = path.dirname(importer);
   const asPath = ENDINGS.map((ending) => specifier + ending).find((each) => {

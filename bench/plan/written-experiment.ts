@@ -1,4 +1,5 @@
-// The experiment that a result records, including the defaults that only its plan determines.
+// Builds the experiment that a result records, including the defaults that are only known after
+// planning.
 
 import type { Experiment } from "../spec/experiment-file.ts";
 import { hasEffect } from "../spec/idle.ts";
@@ -8,7 +9,9 @@ type Raw = Readonly<Record<string, unknown>>;
 
 type RunOfPart = PlannedRun & { readonly factors: Readonly<Record<string, unknown>> };
 
-/** The experiment as a file with its defaults, for results: `run` takes it again. */
+/**
+ * Returns the experiment in file syntax with all defaults filled in, so that `run` can rerun it.
+ */
 export function writtenExperiment(
   { title, seed, gate, claims, parts }: Experiment,
   runs: readonly RunOfPart[],
@@ -27,7 +30,9 @@ export function writtenExperiment(
   };
 }
 
-/** Defaults that follow from other settings, as runs have them; undefined for those without. */
+/**
+ * Reads each derived default from a planned run; a reader returns undefined if it does not apply.
+ */
 const FOLLOWING: Readonly<Record<string, (run: PlannedRun) => unknown>> = {
   "store.nodes": ({ store }) => store?.start && (store.nodes ?? 1),
   "keyspace.n": ({ cluster }) => {
@@ -35,16 +40,16 @@ const FOLLOWING: Readonly<Record<string, (run: PlannedRun) => unknown>> = {
     return others.length === 0 ? one : cluster?.replicas;
   },
   "consistency.level": ({ cluster }) => cluster?.read.level,
-  // Runs that end by the clock have 0 operations.
+  // A run that is limited only by time has `operations` set to 0.
   "workload.operations": ({ workload }) => workload.operations || undefined,
   "workload.warmup": ({ workload, cold }) => (cold ? undefined : workload.warmupOperations),
 };
 
 /**
- * Adds defaults that follow from other settings, where they are the same in all runs. Others would
- * be one more setting in which the runs differ.
+ * Adds the defaults that are derived from other settings, if they are the same in all runs. Adding
+ * one that varies would introduce another setting in which the runs differ.
  *
- * @param part as `writtenOut` returns it
+ * @param part the part as returned by `writtenOut`
  */
 function withFollowing(part: Raw, runs: readonly PlannedRun[]): Raw {
   const whole: Record<string, unknown> = { ...part };

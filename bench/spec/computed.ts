@@ -1,4 +1,5 @@
-// What target `computed` computes, without any store: a group of settings for each.
+// Settings for target `computed`, which evaluates an algorithm without running a store. There is
+// one group of settings per kind of computation.
 
 import type { z } from "zod";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
@@ -16,33 +17,33 @@ export const placement = settings({
     },
   ),
   nodes: setting(oneOrMore(count({ min: 3, max: 1000 })).prefault(30), {
-    text: "Nodes of the ring. Each key has 3 replicas.",
+    text: "Number of nodes in the ring. Each key has 3 replicas.",
   }),
   tokens: setting(oneOrMore(count({ min: 1, max: 1000 })).prefault(16), {
-    text: "Tokens of each node. Partitions are as many or more, since they are a power of two.",
+    text: "Tokens per node. With fixed-partitions, the total is rounded up to a power of two.",
   }),
   rings: setting(oneOrMore(count({ min: 1, max: 1000 })).prefault(1), {
-    text: "Rings of which a run gives the mean.",
+    text: "Number of rings that each run averages over.",
   }),
 });
 
 export const detection = settings({
   protocol: setting(oneOrMore(choice("protocol", ["ringbench", "swim"])), {
     text:
-      "How members find out who has stopped: ringbench as nodes do (docs/membership.md), or swim " +
-      "with one helper and fixed timeouts, as in its paper.",
+      "Failure detection protocol: ringbench, which the nodes use (docs/membership.md), or " +
+      "swim, with one indirect probe and fixed timeouts as in the SWIM paper.",
   }),
   members: setting(oneOrMore(count({ min: 3, max: 100 })).prefault(16), {
-    text: "Members, in virtual time.",
+    text: "Number of members, simulated in virtual time.",
   }),
   lossPercent: setting(oneOrMore(count({ min: 0, max: 50 })).prefault(0), {
-    text: "Part of the messages that are lost.",
+    text: "Percentage of messages that are lost.",
   }),
   periods: setting(oneOrMore(count({ min: 1, max: 100_000 })).prefault(100), {
-    text: "Protocol periods in which nobody stops, and mistakes are counted.",
+    text: "Number of protocol periods without failures, during which false positives are counted.",
   }),
   stops: setting(oneOrMore(count({ min: 0, max: 10_000 })).prefault(100), {
-    text: "How often a member stops after that, one at a time.",
+    text: "Number of member failures injected after those periods, one at a time.",
   }),
 });
 
@@ -50,18 +51,18 @@ const replicas = oneOrMore(count({ min: 1, max: REPLICAS_MAX }));
 
 export const staleness = settings({
   latency: setting(oneOrMore(choice("model", LATENCY_MODEL_NAMES)), {
-    text: "Latencies of messages: lan, lnkd-ssd, lnkd-disk, ymmr or wan (docs/pbs.md).",
+    text: "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr or wan (docs/pbs.md).",
   }),
-  n: setting(replicas.prefault(3), { text: "Replicas of a key." }),
-  r: setting(replicas.prefault(1), { text: "Replicas that must answer a read." }),
-  w: setting(replicas.prefault(1), { text: "Replicas that must answer a write." }),
+  n: setting(replicas.prefault(3), { text: "Number of replicas per key." }),
+  r: setting(replicas.prefault(1), { text: "Number of replicas that must respond to a read." }),
+  w: setting(replicas.prefault(1), { text: "Number of replicas that must acknowledge a write." }),
 });
 
 export type PlacementSettings = OneOfEach<z.output<typeof placement>>;
 export type DetectionSettings = OneOfEach<z.output<typeof detection>>;
 type StalenessSettings = OneOfEach<z.output<typeof staleness>>;
 
-/** What one run computes. */
+/** The computation that a single run performs, with its settings. */
 export type Computation =
   | ({ readonly kind: "placement" } & PlacementSettings)
   | ({ readonly kind: "detection" } & DetectionSettings)

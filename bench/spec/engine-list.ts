@@ -1,4 +1,4 @@
-// `--engines` and `--setting`: selects engines and passes settings to them.
+// Parses `--engines` and `--setting`, which select engines and pass settings to them.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -13,7 +13,7 @@ import { parseValues } from "./numbers.ts";
 export interface SkippedEngine {
   readonly engine: string;
   readonly reason: string;
-  /** Whether the store is optional and not installed, which is not an error. */
+  /** Whether the engine is optional and not installed, which is not an error. */
   readonly isAbsent: boolean;
 }
 
@@ -28,13 +28,13 @@ export function parseEngines(flag: string, text: string): string[] {
     const first = places.indexOf(place);
     if (first === i) return;
     const both = engines[i] === engines[first] ? "" : ` (as ${engines[first]} and ${engines[i]})`;
-    const cure = "for several runs use --repeat";
-    throw new UsageError(`${flag} has ${engines[first]} twice${both}; ${cure}`);
+    const cure = "use --repeat to run an engine several times";
+    throw new UsageError(`${flag} lists ${engines[first]} twice${both}; ${cure}`);
   });
   return engines;
 }
 
-/** Throws UsageError for the path of a module when no file is there. */
+/** Throws UsageError if the specifier is a module path that does not point to a file. */
 export function checkEngineFile(specifier: string): void {
   placeOf(specifier);
 }
@@ -49,7 +49,7 @@ function placeOf(specifier: string): string {
   const found = fs.statSync(file, { throwIfNoEntry: false });
   if (found === undefined) throw new UsageError(`engine ${specifier}: no such file`);
   if (!found.isFile()) {
-    throw new UsageError(`engine ${specifier}: it is a folder; name the file of the module`);
+    throw new UsageError(`engine ${specifier}: is a directory; specify the module file`);
   }
   return fs.realpathSync(file);
 }
@@ -58,23 +58,23 @@ function fileOf(url: string): string {
   try {
     return fileURLToPath(url);
   } catch {
-    throw new UsageError(`engine ${url}: not the URL of a file; write file:///path/to/module.ts`);
+    throw new UsageError(`engine ${url}: invalid file URL; use file:///path/to/module.ts`);
   }
 }
 
 type SettingValue = string | number | boolean;
 type EngineSettings = Readonly<Record<string, SettingValue>>;
 
-/** The values of each setting of an engine; several are for runs with each of them. */
+/** The values of each engine setting. A setting with several values is run once per value. */
 type SettingLists = Readonly<Record<string, readonly SettingValue[]>>;
 
-/** An engine with settings of its own. */
+/** An engine together with its custom settings. */
 interface Variant {
   readonly engine: string;
   readonly settings: EngineSettings;
 }
 
-/** Parses `lsm compaction=tiered blockBytes=16KiB`. The path of an engine may have spaces. */
+/** Parses `lsm compaction=tiered blockBytes=16KiB`. An engine's path may contain spaces. */
 export function parseVariant(text: string): Variant {
   const [engine = "", ...words] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
   const [known = "", rest] = engine.split(/\s+/);
@@ -82,21 +82,21 @@ export function parseVariant(text: string): Variant {
     throw new UsageError(`--engines "${text}": write each setting as name=value, without spaces`);
   }
   if (/^[A-Za-z]\w*=/.test(engine)) {
-    const cure = "put the engine and its settings in quotes, with spaces between them";
-    throw new UsageError(`--engines: "${text}" names no engine: ${cure}`);
+    const cure = "quote the engine together with its settings, separated by spaces";
+    throw new UsageError(`--engines: "${text}" does not name an engine; ${cure}`);
   }
   const settings: Record<string, SettingValue> = {};
   for (const word of words) {
     const at = word.indexOf("=");
     const [name, value] = [word.slice(0, at), word.slice(at + 1)];
     if (Object.hasOwn(settings, name))
-      throw new UsageError(`--engines "${text}" has ${name} twice`);
+      throw new UsageError(`--engines "${text}" sets ${name} twice`);
     settings[name] = settingValues(`--engines "${text}"`, name, value, true)[0]!;
   }
   return { engine, settings };
 }
 
-/** Parses repeated `engine.name=value`, as `parseSettingLists`, with one value of each. */
+/** Like `parseSettingLists`, but allows only one value per setting. */
 export function parseSettings(
   given: readonly string[],
   engines: readonly string[],
@@ -104,8 +104,8 @@ export function parseSettings(
   const single = [...parseSettingLists(given, engines)].map(([engine, lists]) => {
     const settings = Object.entries(lists).map(([name, [value, another]]) => {
       if (another === undefined) return [name, value!] as const;
-      const others = "keep one, or list them in a file for `ringbench run`";
-      throw new UsageError(`--setting ${engine}.${name} has two values: ${others}`);
+      const others = "keep one, or list them in an experiment file for `ringbench run`";
+      throw new UsageError(`--setting ${engine}.${name} has more than one value; ${others}`);
     });
     return [engine, Object.fromEntries(settings)] as const;
   });
@@ -120,7 +120,8 @@ export function parseSettingLists(
   const settings = new Map<string, SettingLists>();
   for (const text of given) {
     const [, name = "", setting = "", value = ""] = /^(.+)\.([A-Za-z]\w*)=(.*)$/.exec(text) ?? [];
-    if (name === "") throw new UsageError(`--setting ${text} is not of the form engine.name=value`);
+    if (name === "")
+      throw new UsageError(`--setting must have the form engine.name=value, got ${text}`);
     const engine = engineOf(name, engines);
     const lists = settings.get(engine) ?? {};
     const given = settingValues(
@@ -135,7 +136,10 @@ export function parseSettingLists(
   return settings;
 }
 
-/** A text for an engine of the user may have commas of its own; ours have none. */
+/**
+ * Splits a setting into its values. String values for a user-supplied engine are not split, because
+ * they may contain commas; those of built-in engines never do.
+ */
 function settingValues(flag: string, name: string, text: string, isOurs: boolean): SettingValue[] {
   const words = text.includes(",") ? parseValues("--setting", text) : [text];
   const wrong = words.find(isAmbiguous);
@@ -150,23 +154,27 @@ function settingValues(flag: string, name: string, text: string, isOurs: boolean
 function engineOf(name: string, engines: readonly string[]): string {
   if (!engines.includes(name) && engineNames().includes(name)) {
     throw new UsageError(
-      `--setting for ${name}, which is not in this run; --engines has ${engines.join(", ")}`,
+      `--setting refers to ${name}, which is not in this run; the selected engines are ` +
+        `${engines.join(", ")}`,
     );
   }
   return oneOf("engine", name, engines);
 }
 
-/** Returns them once each, in order. Throws UsageError for more than clients. */
+/** Sorts and deduplicates the core counts. Throws UsageError if a count exceeds `clients`. */
 export function checkCores(cores: readonly number[], clients: number, flag: string): number[] {
   const most = Math.max(...cores);
   if (most <= clients) return [...new Set(cores)].sort((a, b) => a - b);
-  throw new UsageError(`--cores ${most} needs as many clients: add ${flag} ${most}`);
+  throw new UsageError(`--cores ${most} requires at least that many clients; add ${flag} ${most}`);
 }
 
-/** Says so if the load is to come from more cores than this machine has. */
+/** Warns if more load generators are requested than this machine has cores. */
 export function warnOfCores(context: WarningSink, asked: readonly number[]): void {
   const most = Math.max(0, ...asked);
   const cores = os.availableParallelism();
   if (most <= cores) return;
-  context.warn(`load from ${most} cores: this machine has ${cores}, so load generators take turns`);
+  context.warn(
+    `requested load from ${most} cores, but this machine has ` +
+      `${cores}; load generators will share cores`,
+  );
 }

@@ -1,11 +1,11 @@
-// Mistakes in experiments, with their positions. Plans have them too, and most are made without a
-// file, so that they do without the parser.
+// Validation errors in experiments, with their positions. This module is separate from the YAML
+// parser because planning reports these errors too, and most plans are built without a file.
 
 /** 1-based line and column, as in editors. */
 export interface Position {
   readonly line: number;
   readonly column: number;
-  /** The path of the value, as `load.clients[1]`; absent for a mistake in the syntax. */
+  /** The path of the value, such as `load.clients[1]`; absent for a syntax error. */
   readonly path?: string;
 }
 
@@ -14,7 +14,7 @@ export interface Mistake {
   readonly message: string;
 }
 
-/** The message is one line: `3:7: unknown setting "nods"; the nearest is ...`. */
+/** Reports all diagnostics in a one-line message: `3:7: unknown setting "nods"; ...`. */
 export class ExperimentError extends Error {
   readonly mistakes: readonly Mistake[];
 
@@ -30,7 +30,7 @@ export class ExperimentError extends Error {
     this.mistakes = mistakes;
   }
 
-  /** Names the file with lines and columns, or without one the paths of the fields. */
+  /** Formats the errors with file, line and column, or with field paths if there is no file. */
   describe(file: string | undefined): string {
     if (file !== undefined) return `${file}:${this.message}`;
     const lines = this.mistakes.map(({ position: { path }, message }) => {
@@ -40,5 +40,5 @@ export class ExperimentError extends Error {
   }
 }
 
-/** Path from the top of the file to a value: names of settings, and indices of lists. */
+/** Path from the root of the file to a value, as setting names and list indices. */
 export type Path = readonly PropertyKey[];

@@ -16,15 +16,15 @@ type Raw = Readonly<Record<string, unknown>>;
 export interface Experiment {
   readonly title: string | undefined;
   readonly seed: number;
-  /** Metrics for gates on its results; undefined lets the gate choose. */
+  /** Metrics that the regression gate checks in the results; undefined uses the gate's defaults. */
   readonly gate: readonly string[] | undefined;
-  /** What it shows; absent for an experiment that only measures. */
+  /** Claims to evaluate against the results; undefined if the experiment only measures. */
   readonly claims: readonly PlacedClaim[] | undefined;
   /** Parts of the experiment, at least one. */
   readonly parts: readonly ExperimentPart[];
 }
 
-/** A claim, and where it stands in the file. */
+/** A claim and its position in the file. */
 export interface PlacedClaim {
   readonly given: GivenClaim;
   readonly position: Position;
@@ -34,7 +34,7 @@ export interface ExperimentPart {
   /** Absent when the file is not divided into parts. */
   readonly name?: string;
   readonly settings: PartSettings;
-  /** The same as a file has it, with the defaults that follow from nothing else. */
+  /** The settings in file syntax, with every fixed default filled in. */
   readonly written: Raw;
   /** Targets, at least one. */
   readonly targets: readonly TargetKind[];
@@ -42,13 +42,15 @@ export interface ExperimentPart {
 }
 
 /**
- * @param store the address of a store to ask instead of what the file names
- * @throws ExperimentError with all mistakes that can be found without a plan
+ * Parses and validates an experiment file.
+ *
+ * @param store the address of a database to use instead of the target in the file
+ * @throws ExperimentError with all errors that can be detected before planning
  */
 export function parseExperiment(text: string, store?: string): Experiment {
   const source = new Source(text);
   if (typeof source.data !== "object" || source.data === null || Array.isArray(source.data)) {
-    const message = "it has no settings: begin with `workload: workloada`";
+    const message = "the file contains no settings; start with `workload: workloada`";
     throw new ExperimentError([{ position: source.positionOf([]), message }]);
   }
   const file = fileSchema.safeParse(source.data, { reportInput: true });
@@ -74,7 +76,9 @@ export function parseExperiment(text: string, store?: string): Experiment {
         });
   if (parts.length === 0) {
     const position = source.positionOf(["parts"]);
-    throw new ExperimentError([{ position, message: "no parts: name one, or leave it out" }]);
+    throw new ExperimentError([
+      { position, message: "`parts` is empty; add a part, or remove the setting" },
+    ]);
   }
   const { title, seed, gate } = file.data;
   const claims = file.data.claims?.map((given, i) => {
@@ -83,7 +87,10 @@ export function parseExperiment(text: string, store?: string): Experiment {
   return { title, seed, gate, claims, parts };
 }
 
-/** The same workload, load and faults for a store. Levels that the file has for one stay. */
+/**
+ * Retargets a part at the database at `address`, keeping its workload, load and faults. Any
+ * consistency levels under `store` in the file are preserved.
+ */
 function withStore(address: string, data: Raw): Raw {
   const kept = Object.entries(data).filter(([name]) => {
     return name !== "target" && hasEffect(name, "store");
@@ -95,11 +102,11 @@ function withStore(address: string, data: Raw): Raw {
 
 /** The schema for editors, printed by `ringbench run --schema`. */
 export function experimentJsonSchema(): object {
-  const title = "An experiment of ringbench";
+  const title = "A ringbench experiment";
   return { title, ...z.toJSONSchema(fileSchema.extend(SAVED), { io: "input" }) };
 }
 
-/** Only what is computed needs no workload. */
+/** Placeholder for target `computed`, the only target that does not require a workload. */
 const NO_WORKLOAD = { workload: "none" };
 
 function parsePart(data: Raw, place: PartPlace): ExperimentPart {
@@ -115,7 +122,8 @@ function parsePart(data: Raw, place: PartPlace): ExperimentPart {
   const isOfCluster = idleSettings(data, ["engine"]).length > 0;
   const own = isOfStore ? "store" : isOfCluster ? "process" : "engine";
   const targets = settings.target ?? [isComputed ? "computed" : own];
-  // A part with another database, or with none, may inherit settings for the clusters beside it.
+  // A part that targets an external database or a computation may inherit cluster settings that are
+  // meant for other parts, so only its own settings are reported as unused.
   const idle = idleSettings(data, targets).filter(({ path: [group], key }) => {
     return !(isOfStore || isComputed) || place.hasOwn(String(group ?? key));
   });
@@ -124,21 +132,24 @@ function parsePart(data: Raw, place: PartPlace): ExperimentPart {
   return { settings, written: writtenOut(data, targets), targets, place };
 }
 
-/** Finds targets of which the file does not say where they run, or what they compute. */
+/** Reports the targets whose required settings (where to run, or what to compute) are missing. */
 function missingSettings(
   targets: readonly TargetKind[],
   { addresses, store, placement, detection, staleness }: PartSettings,
 ): Wrong[] {
   const wrong: Wrong[] = [];
   if (addresses === undefined && targets.includes("remote")) {
-    const message = "target remote needs `addresses` of the cluster, as [10.0.0.1:7000]";
+    const message = "target remote requires the cluster's `addresses`, such as [10.0.0.1:7000]";
     wrong.push({ path: ["target"], message });
   }
   if (store === undefined && targets.includes("store")) {
-    wrong.push({ path: ["target"], message: "target store needs `store`, as {start: redis}" });
+    wrong.push({
+      path: ["target"],
+      message: "target store requires `store`, such as {start: redis}",
+    });
   }
   if ((placement ?? detection ?? staleness) === undefined && targets.includes("computed")) {
-    const message = "target computed needs `placement`, `detection` or `staleness`";
+    const message = "target computed requires `placement`, `detection` or `staleness`";
     wrong.push({ path: ["target"], message });
   }
   return wrong;
@@ -153,7 +164,7 @@ export function mistakesAt(
   );
 }
 
-/** Locates settings of a part, either in the part itself or outside of all parts. */
+/** Finds the file position of a part's settings, whether set in the part or at the top level. */
 export class PartPlace {
   readonly #source: Source;
   readonly #root: Path;
@@ -164,7 +175,7 @@ export class PartPlace {
     this.#root = root;
   }
 
-  /** Whether the part itself has it, and not the file for all parts. */
+  /** Whether the setting is set in the part itself rather than inherited from the top level. */
   hasOwn(setting: string): boolean {
     return this.#source.has([...this.#root, setting]);
   }
@@ -174,7 +185,7 @@ export class PartPlace {
     return this.hasOwn(setting) || this.#source.has([setting]);
   }
 
-  /** Works as `Source.positionOf`. */
+  /** Like `Source.positionOf`, but `path` is relative to the part, and may be inherited. */
   positionOf(path: Path, key?: string): Position {
     const [setting = key] = path;
     const isOwn = setting === undefined || this.#source.has([...this.#root, setting]);

@@ -1,4 +1,4 @@
-// Reads an experiment from a file or a preset, and determines the abilities of its engines.
+// Reads an experiment from a file or a preset, and determines the capabilities of its engines.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -24,7 +24,7 @@ export function presetNames(folder = ""): string[] {
   return files.map((name) => name.slice(0, -EXTENSION.length)).sort();
 }
 
-/** Experiments that repeat the results of papers. */
+/** Directory of the presets that reproduce results from published papers. */
 export const PUBLISHED = "published";
 
 export function presetFile(name: string): string {
@@ -32,7 +32,7 @@ export function presetFile(name: string): string {
   return path.join(PRESETS, folder, `${name}${EXTENSION}`);
 }
 
-/** All presets with their titles, for `--list`. */
+/** Formats all presets with their titles, for `--list`. */
 export function presetList(): string {
   const names = ["", PUBLISHED].flatMap((folder) => presetNames(folder));
   const rows = names.map((name) => {
@@ -43,17 +43,20 @@ export function presetList(): string {
   return rows.map(([title, name]) => `${name!.padEnd(width)}  ${title}\n`).join("");
 }
 
-/** A name without a path is a preset, unless a file has this name. */
+/** Reads an experiment's text. A bare name refers to a preset, unless a file has that name. */
 function experimentText(given: string): string {
   if (fs.statSync(given, { throwIfNoEntry: false })?.isFile()) return readInput(given);
   const presets = [...presetNames(), ...presetNames(PUBLISHED)];
   if (presets.includes(given)) return readInput(presetFile(given));
   if (/[./\\]/.test(given)) return readInput(given);
   const known = knownNames(given, presets, "ringbench run --list");
-  throw new UsageError(`no file and no preset ${quoted(given)}; ${known}`);
+  throw new UsageError(`no file or preset named ${quoted(given)}; ${known}`);
 }
 
-/** Rejects with UsageError that names the file: `quorum.yaml:3:7: unknown setting ...`. */
+/**
+ * Runs `read`, and converts an ExperimentError to a UsageError that includes the file name:
+ * `quorum.yaml:3:7: unknown setting ...`.
+ */
 export async function inFile<T>(file: string | undefined, read: () => T | Promise<T>): Promise<T> {
   try {
     return await read();
@@ -66,9 +69,9 @@ export async function inFile<T>(file: string | undefined, read: () => T | Promis
 interface ExperimentInput {
   /** Replaces the number of repeats in the file. */
   readonly repeat?: number | undefined;
-  /** The address of a store that takes the place of what the file names. */
+  /** The address of a database to use instead of the target in the file. */
   readonly store?: string | undefined;
-  /** Instead of what the file has. */
+  /** Text to parse instead of the contents of the file. */
   readonly text?: string | undefined;
 }
 
@@ -87,14 +90,14 @@ export async function readExperiment(
 
 interface LoadedEngines {
   readonly abilities: Map<string, Capabilities>;
-  /** The name that each engine has in rows, which for a user's module is not its path. */
+  /** The name of each engine in result rows. For a user's module, this differs from its path. */
   readonly names: ReadonlyMap<string, string>;
   readonly absent: SkippedEngine[];
 }
 
 /**
- * Returns the abilities of each engine in the experiment, and the engines that are not installed.
- * Throws UsageError with the position in the file for an engine that does not exist.
+ * Returns the capabilities of each engine in the experiment, and the engines that are not
+ * installed. Throws UsageError with the position in the file for an engine that does not exist.
  */
 export async function engineAbilities(
   file: string | undefined,
@@ -122,7 +125,8 @@ export async function engineAbilities(
         continue;
       }
       const nearest = error.code === "ENGINE_UNKNOWN" ? knownNames(name, engineNames()) : "";
-      const message = error.message + (nearest.startsWith("the nearest") ? `; ${nearest}` : "");
+      const isSimilar = /^(did you mean|the nearest)/.test(nearest);
+      const message = error.message + (isSimilar ? `; ${nearest}` : "");
       const wrong = new ExperimentError([{ position: positionOf(), message }]);
       throw new UsageError(wrong.describe(file));
     }

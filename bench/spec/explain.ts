@@ -1,13 +1,13 @@
-// Says what is wrong with settings, in one text for files and flags.
+// Turns validation issues into error messages, worded to suit both files and flags.
 
 import type { z } from "zod";
 
-/** Path to a value: names of settings, and indices of lists. */
+/** Path to a value, as setting names and list indices. */
 type Path = readonly PropertyKey[];
 
 export interface Wrong {
   readonly path: Path;
-  /** The name of a setting below the path, where that is wrong, and not its value. */
+  /** The name of a setting under `path`, if the name itself is at fault rather than its value. */
   readonly key?: string | undefined;
   readonly message: string;
 }
@@ -15,8 +15,8 @@ export interface Wrong {
 type Issue = z.core.$ZodIssue;
 
 /**
- * Converts zod's issues to messages for users. If a setting has several forms, only mistakes in the
- * intended one are reported.
+ * Converts zod's issues to messages for users. If a setting accepts several forms, only the errors
+ * for the form that the user intended are reported.
  */
 export function explain(issues: readonly Issue[], before: Path = []): Wrong[] {
   return issues.flatMap((issue) => explainIssue(issue, [...before, ...issue.path]));
@@ -37,11 +37,11 @@ function explainIssue(issue: Issue, path: Path): Wrong[] {
   const key = issue.code === "unrecognized_keys" ? issue.keys[0] : undefined;
   const message = issue.message
     .replace(/^Invalid input: /, "")
-    .replace("expected object", "expected settings");
+    .replace("expected object", "expected a mapping of settings");
   return [{ path, key, message }];
 }
 
-/** Whether the value has another type than this form: a list, a text, a number, settings. */
+/** Whether the issue means that the value has the wrong type for this form of the setting. */
 function isOtherForm(issue: Issue): boolean {
   if (issue.path.length > 0) return false;
   if (issue.code === "invalid_type") return true;

@@ -1,4 +1,4 @@
-// The faults that an experiment file lists, and what goes with each kind.
+// The schema for the faults in an experiment file, and the settings that each kind accepts.
 
 import { z } from "zod";
 import { choice, duration, factor, name, settings } from "./kinds.ts";
@@ -8,57 +8,69 @@ const FAULTS = [
   ...(["disk-loss", "join", "leave", "promote", "command"] as const),
 ] as const;
 
-/** The file gives words as they are written there, so that 010 stays 010. */
+/** A program and its arguments. The parser keeps them as written, so that 010 stays 010. */
 const command = z
   .array(
     z.union([z.string(), z.number(), z.boolean()]).transform(String),
-    "expected words: [docker, kill, r1]",
+    "expected a list of arguments, such as [docker, kill, r1]",
   )
-  .refine(([program = ""]) => program !== "", "name a program, as [docker, kill, redis-2]")
-  .refine((words) => !words.some((word) => word.includes("\0")), "no word can have a zero byte");
+  .refine(
+    ([program = ""]) => program !== "",
+    "the command must start with a program, such as [docker, kill, redis-2]",
+  )
+  .refine(
+    (words) => !words.some((word) => word.includes("\0")),
+    "arguments must not contain a NUL byte",
+  );
 
 const fault = settings({
   kind: choice("fault", FAULTS),
   of: z
-    .union([name, z.array(name).min(1)], "expected a name as n2, or a list of them")
+    .union([name, z.array(name).min(1)], "expected a name such as n2, or a list of names")
     .transform((given) => (Array.isArray(given) ? given : [given]))
     .exactOptional()
     .describe(
-      "Names of nodes; for dc-loss and partition also of data centres; for join the next new name.",
+      "The affected nodes. dc-loss and partition also accept data centres; join requires the " +
+        "next unused node name.",
     ),
-  at: duration({ min: 0 }).describe("Time from the start of the measured part."),
+  at: duration({ min: 0 }).describe(
+    "When the fault starts, relative to the start of the measured phase.",
+  ),
   for: duration({ min: 1 })
     .exactOptional()
     .describe("How long the fault lasts. Default: to the end of the run."),
   factor: factor()
     .exactOptional()
-    .describe("With slow, nodes are so many times slower. Default: 10."),
+    .describe("For slow: the factor by which the nodes are slowed down. Default: 10."),
   run: command
     .exactOptional()
-    .describe("For command: a program and its arguments, which run here, without a shell."),
+    .describe("For command: a program and its arguments, run on this machine without a shell."),
   undo: command
     .exactOptional()
-    .describe("The command that undoes it, after `for`, or when the measured part has ended."),
+    .describe(
+      "The command that reverts the fault, run after `for` or at the end of the measured phase.",
+    ),
 })
   .refine(({ kind, factor }) => kind === "slow" || factor === undefined, {
-    message: "a factor is for slow: leave it out",
+    message: "`factor` applies only to slow faults; remove it",
     path: ["factor"],
   })
   .refine((each) => (each.kind !== "join" && each.kind !== "leave") || each.for === undefined, {
-    message: "a join or a leave has no end: leave `for` out",
+    message: "join and leave faults have no duration; remove `for`",
     path: ["for"],
   })
   .refine(({ kind, of }) => kind === "command" || of !== undefined, {
-    message: "of is missing: name a node",
+    message: "`of` is missing; specify the affected node",
   })
   .refine((each) => each.kind !== "command" || (each.run !== undefined && each.of === undefined), {
-    message: "a command has `run`, as run: [docker, kill, redis-2], and no `of`",
+    message:
+      "a command fault requires `run`, such as [docker, kill, redis-2], and does not accept `of`",
   })
   .refine((each) => each.kind === "command" || (each.run ?? each.undo) === undefined, {
-    message: "run and undo are for command: leave them out",
+    message: "`run` and `undo` apply only to command faults; remove them",
   })
   .refine((each) => each.kind !== "command" || each.for === undefined || each.undo !== undefined, {
-    message: "nobody else can end what a command did: give `undo`, or leave `for` out",
+    message: "a command fault with a duration requires `undo`; add `undo`, or remove `for`",
     path: ["for"],
   });
 export const timeline = z.array(fault);

@@ -1,6 +1,7 @@
-// The fields of the spec of a command such as `choose`. One declaration serves the flags of the
-// command, a file that `--save` writes, the record in a result, and the argument of the library.
-// Values are kept as the text that follows a flag, so that all four have the same checks.
+// Declares the fields of a command's spec (its set of inputs), such as that of `choose`. A single
+// declaration covers the command's flags, the file that `--save` writes, the record in a result,
+// and the argument of the library function. Values are kept as the text that would follow the flag,
+// so that all four are validated the same way.
 
 import { unknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
@@ -14,18 +15,18 @@ import type { Setting } from "./setting.ts";
 import { ASKED, type AskedSettings, askedSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
 
-/** The fields that were given, by their names in camel case. A switch is `true`. */
+/** The specified fields, keyed by camel-case name. A boolean flag has the value `true`. */
 export type Spec = Readonly<Record<string, string | true | readonly string[]>>;
 
-/** A spec as a file has it: by the names of its flags, with lists split. */
+/** A spec as stored in a file: keyed by flag name, with lists split into their values. */
 export type FileSpec = Readonly<Record<string, string | readonly string[]>>;
 
 export interface Field {
-  /** As the help shows it: `--scan-length <n>`. A switch has no value. */
+  /** The flag as shown in the help: `--scan-length <n>`. A boolean flag has no value. */
   readonly flag: string;
   readonly text: string;
   readonly default?: string;
-  /** Whether it collects the values of several flags. Its default is the empty list. */
+  /** Whether the flag may be repeated to collect several values. The default is then empty. */
   readonly isRepeatable?: true;
   /** Whether the help omits it. */
   readonly isHidden?: true;
@@ -33,26 +34,27 @@ export interface Field {
 
 export const WITH_CODE: Field = {
   flag: "--with-code",
-  text: "let the result carry the code of your own engines and compaction policies",
+  text: "embed the code of your own engines and compaction policies in the result",
 };
 
-/** How a command differs from the table of settings in one of them. */
+/** Command-specific changes to one entry of the settings table (table.ts). */
 interface Override {
   readonly default?: string;
-  /** The default in words, where the command determines it. */
+  /** A description of the default, if the command computes it at run time. */
   readonly otherwise?: string;
-  /** Whether it takes several values: 1,2. */
+  /** Whether the flag accepts several values: 1,2. */
   readonly isList?: boolean;
 }
 
 /**
- * By their path in an experiment file. A group includes its settings, except those set to false.
+ * The settings that a command accepts, keyed by their path in an experiment file. A group includes
+ * all of its settings, except those set to false.
  */
 export type TakenSettings = Readonly<Record<string, Override | false>>;
 
 interface TakenSetting extends Override {
   readonly setting: Setting;
-  /** Its flag, followed by the earlier spellings that mean nothing else in this command. */
+  /** The setting's flag, followed by the legacy spellings that this command does not reuse. */
   readonly fields: readonly Field[];
 }
 
@@ -61,16 +63,16 @@ type Values = Readonly<Record<string, unknown>>;
 interface RecordOptions {
   /** The targets of the runs. Defaults that affect none of them are omitted. */
   readonly targets: readonly TargetKind[];
-  /** Defaults that follow from other fields; undefined removes one. */
+  /** Defaults derived from other fields; an undefined value removes the default. */
   readonly derived?: Readonly<Record<string, FileSpec[string] | undefined>>;
-  /** Fields that replace the given ones; undefined removes one. */
+  /** Fields that replace the specified ones; an undefined value removes the field. */
   readonly replaced?: RecordOptions["derived"];
 }
 
 export class SpecFields {
-  /** The name of the command, as `ycsb load`. */
+  /** The name of the command, such as `ycsb load`. */
   readonly command: string;
-  /** The command's own fields, followed by those of settings. */
+  /** The command's own fields, followed by the fields from the settings table. */
   readonly all: readonly Field[];
   readonly #own: readonly Field[];
   readonly #settings: readonly TakenSetting[];
@@ -91,7 +93,7 @@ export class SpecFields {
     this.all = [...own, ...this.#settings.flatMap(({ fields }) => fields).filter(isFree)];
   }
 
-  /** Whether the setting with this name in a spec takes several values. */
+  /** Whether the setting with this spec name accepts several values. */
   isList(name: string): boolean {
     return this.#settings.some(({ isList, fields }) => {
       return isList && fields.some((field) => specName(field) === name);
@@ -107,7 +109,7 @@ export class SpecFields {
     return { ...Object.fromEntries(defaults), ...spec };
   }
 
-  /** Checks the object of a program for its names and types. Throws UsageError. */
+  /** Validates the field names and types of a spec passed to the library. Throws UsageError. */
   parse(input: unknown): Spec {
     if (typeof input !== "object" || input === null || Array.isArray(input)) {
       throw new UsageError(`the spec of ${this.command} must be an object`);
@@ -125,10 +127,10 @@ export class SpecFields {
   }
 
   /**
-   * Reads the settings of a spec as a part of an experiment file. Throws UsageError.
+   * Parses the settings of a spec as if they were a part of an experiment file. Throws UsageError.
    *
-   * @param fixed settings that the command determines, as in a file
-   * @param target refuses settings that do not apply to it
+   * @param fixed settings that the command itself determines, in file syntax
+   * @param target if specified, settings that do not apply to this target are rejected
    */
   readSettings(
     spec: object,
@@ -142,14 +144,16 @@ export class SpecFields {
       const [field, another] = fields.filter((each) => values[specName(each)] !== undefined);
       const flag = `--${flagName(field ?? fields[0]!)}`;
       if (another !== undefined) {
-        throw new UsageError(`${flag} and --${flagName(another)} are the same: give one of them`);
+        throw new UsageError(
+          `${flag} and --${flagName(another)} are aliases; use only one of them`,
+        );
       }
       const value = field === undefined ? standard : values[specName(field)];
       if (value === undefined) continue;
       const { targets } = setting;
       if (target !== undefined && targets?.includes(target) === false) {
-        const what = `${flag} is for target ${targets.join(", ")}`;
-        throw new UsageError(`${what}, and not for ${target}: leave one of them out`);
+        const what = `${flag} applies only to target ${targets.join(", ")}`;
+        throw new UsageError(`${what}, not to ${target}; remove the flag, or change the target`);
       }
       if (Array.isArray(value)) {
         setPath(part, setting.path, Object.fromEntries(mergeProperties([], value)));
@@ -164,7 +168,7 @@ export class SpecFields {
     throw this.#explainMistake(explain(result.error.issues)[0]!, flagsByPath);
   }
 
-  /** The spec as a result records it: with every default that is a single value. */
+  /** Returns the spec as recorded in a result, including every default that is a single value. */
   record(spec: Spec, { targets, derived, replaced }: RecordOptions): Record<string, FileSpec> {
     const complete = this.withDefaults<Values>(spec);
     const defaults = [
@@ -202,31 +206,35 @@ export class SpecFields {
     flagsByPath: ReadonlyMap<string, string>,
   ): UsageError {
     const at = path.filter((step) => typeof step === "string").join(".");
-    // A mistake in a group as a whole is reported for one of its flags.
+    // An error that concerns an entire group is attributed to one of the group's flags.
     const inGroup = [...flagsByPath].find(([each]) => each.split(".")[0] === path[0]);
     const flag = flagsByPath.get(at) ?? inGroup?.[1];
     const isList = this.#settings.some((each) => each.isList && each.setting.path === at);
     const [, several = ""] = /"([^"]*,[^"]*)"/.exec(message) ?? [];
     if (!isList && several !== "" && parseValues(flag!, several).length > 1) {
-      return new UsageError(`${flag} "${several}" is a list, and it takes one value here`);
+      return new UsageError(`${flag} accepts only one value here, got the list "${several}"`);
     }
     const hint =
-      /decimal comma/.test(message) && isList ? ", or a space behind it for two values" : "";
+      /decimal comma/.test(message) && isList
+        ? ", or add a space after the comma for two values"
+        : "";
     return new UsageError(`${flag}${message.startsWith('"') ? "" : ":"} ${message}${hint}`);
   }
 }
 
-/** The flag without its dashes and its value: `scan-length`. Of two, the long one counts. */
+/** Returns the flag's name without dashes or value: `scan-length`. The long form is preferred. */
 export function flagName({ flag }: Pick<Field, "flag">): string {
   return /-([\w][\w-]*)(?: [<[].*)?$/.exec(flag)![1]!;
 }
 
-/** The name in a spec: `scanLength`. */
+/** Returns the name of the field in a spec: `scanLength`. */
 export function specName(field: Pick<Field, "flag">): string {
   return flagName(field).replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** Undefined for a switch that is off. */
+/**
+ * Converts a value passed to the library to flag text; undefined for a boolean flag that is off.
+ */
 function parseValue(field: Field, value: unknown): Spec[string] | undefined {
   const name = specName(field);
   if (!field.flag.includes("<")) {
@@ -235,18 +243,19 @@ function parseValue(field: Field, value: unknown): Spec[string] | undefined {
   }
   const values: unknown[] = Array.isArray(value) ? value : [value];
   if (values.some((each) => typeof each !== "string" && typeof each !== "number")) {
-    throw new UsageError(`${name}: expected a text, a number, or a list of them`);
+    throw new UsageError(`${name}: expected a string, a number, or a list of them`);
   }
   if (field.flag.endsWith("<share>") && values.includes(1)) {
     throw new UsageError(`${name}: 1 is ambiguous; write "100%" or "1%"`);
   }
   if (field.isRepeatable) return values.map(String);
-  if (values.length === 0) throw new UsageError(`${name}: the list is empty; name a value`);
+  if (values.length === 0)
+    throw new UsageError(`${name}: the list is empty; specify at least one value`);
   // Without the space, 1 and 1KiB would be read as a number with a decimal comma.
   return values.join(", ");
 }
 
-/** Returns the name and the values that mean the same as those of an earlier spelling. */
+/** Converts a legacy flag name and its values to the equivalent current spelling. */
 export function toCurrentSpelling(
   name: string,
   values: readonly string[],
@@ -262,7 +271,7 @@ export function toCurrentSpelling(
 export function toFileValue(values: readonly string[], isRepeatable: boolean): FileSpec[string] {
   const all = commandWithoutPasswords(values);
   const [first = ""] = all;
-  // A text such as "read p99 < 1 ms, memory < 500 MB" stays in one piece.
+  // A value with spaces, such as "read p99 < 1 ms, memory < 500 MB", is not split.
   const isList = all.length === 1 && !isRepeatable && !/\s/.test(first) && !hasOwnComma(first);
   const list = isList ? first.split(",") : all;
   return list.length === 1 ? first : list;
@@ -282,7 +291,7 @@ function declareSetting(setting: Setting, override: Override): Field[] {
   ];
 }
 
-/** The default of a setting, where it is a single value. */
+/** Returns the default of a setting if it is a single value. */
 function findDefault({ setting, otherwise, default: own }: TakenSetting): string | undefined {
   const value = own ?? (otherwise === undefined ? setting.value : undefined);
   return value === undefined || typeof value === "object" ? undefined : String(value);
@@ -290,12 +299,12 @@ function findDefault({ setting, otherwise, default: own }: TakenSetting): string
 
 function isInEffect({ path }: Setting, spec: Values, targets: readonly TargetKind[]): boolean {
   if (path === "load.arrivals") return spec.rate !== undefined;
-  // Consensus decides on linearizable keys, whatever the levels are.
+  // Linearizable keys go through consensus, so consistency levels do not affect them.
   if (path.startsWith("consistency.") && spec.conflicts === "linearizable") return false;
   return targets.some((target) => hasEffect(path, target));
 }
 
-/** A number alone gets the unit that an earlier flag had in its name or description. */
+/** Appends the unit that a legacy flag implied, if the text is a bare number. */
 function withUnit(text: string, unit: string | undefined): string {
   const value = parseQuantity(text, COUNT_UNITS);
   return unit === undefined || Number.isNaN(value) ? text : `${value}${unit}`;

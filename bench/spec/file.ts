@@ -1,4 +1,4 @@
-// The schema of a whole experiment file. Editors show its descriptions.
+// The schema of a complete experiment file. Editors display its descriptions.
 
 import { z } from "zod";
 import { explainMetric, parseWanted } from "../methods/gate/run-set.ts";
@@ -10,41 +10,47 @@ const gated = z.string().refine((text) => parseWanted(text) !== undefined, {
 });
 
 const claim = settings({
-  claim: z.string().describe("What is claimed: `lsm opsPerSec > 1.5x lmdb`."),
-  published: z.string().exactOptional().describe("What its source has measured, as text: 0.30x."),
-  source: z.string().exactOptional().describe("Where it was published."),
-  holds: z
-    .literal("here", "expected here, or nothing")
+  claim: z.string().describe("The claim to evaluate: `lsm opsPerSec > 1.5x lmdb`."),
+  published: z
+    .string()
     .exactOptional()
-    .describe("With `here` it may fail on other machines, where its verdict decides nothing."),
+    .describe("The value that the source reported, as text: 0.30x."),
+  source: z.string().exactOptional().describe("Where the claim was published."),
+  holds: z
+    .literal("here", 'expected "here"; omit `holds` for a claim that holds on every machine')
+    .exactOptional()
+    .describe(
+      "`here` marks a machine-specific claim, whose verdict is " +
+        "only informational on other machines.",
+    ),
 });
 
 export const claims = oneOrMore(
-  orName(claim, "claim", "expected a claim, as `lsm opsPerSec > 1.5x lmdb`"),
+  orName(claim, "claim", "expected a claim, such as `lsm opsPerSec > 1.5x lmdb`"),
 );
 
-/** Settings outside of its parts apply to each part that does not override them. */
+/** An experiment file. Top-level settings apply to every part that does not override them. */
 export const fileSchema = settings({
   $schema: z.string().exactOptional(),
   title: z.string().exactOptional().describe("The title of the report."),
   gate: z
     .array(gated)
-    .min(1, "an empty list: name a metric, or leave it out")
+    .min(1, "the list is empty; add a metric, or remove the setting")
     .exactOptional()
-    .describe("What gates judge in its results: `p99 < 5 ms`, `opsPerSec within 3 %`."),
+    .describe("Limits that the regression gate checks: `p99 < 5 ms`, `opsPerSec within 3 %`."),
   claims: claims
     .exactOptional()
-    .describe("What the experiment shows, judged by its runs (docs/claims.md)."),
+    .describe("Claims to evaluate against the results of the experiment (docs/claims.md)."),
   seed,
   ...sharedPart,
   parts: z
-    .record(name, settings(sharedPart), "expected parts by name, each with settings")
+    .record(name, settings(sharedPart), "expected a mapping from part names to their settings")
     .exactOptional()
-    .describe("Several experiments in one report. Each inherits the settings outside of it."),
+    .describe("Several experiments in one report. Each part inherits the top-level settings."),
 });
 
 const flagValue = z
-  .union([z.string(), z.number(), z.boolean()], "expected a value or a list, as [400, 1KiB]")
+  .union([z.string(), z.number(), z.boolean()], "expected a value or a list, such as [400, 1KiB]")
   .transform(String);
 
 const flagsOf = (verb: string) => {
@@ -54,7 +60,7 @@ const flagsOf = (verb: string) => {
     .describe(`Flags of \`ringbench ${verb}\` by name, instead of an experiment.`);
 };
 
-/** The commands that a file can have instead of an experiment. */
+/** The commands whose flags a file can contain instead of an experiment. */
 export const SAVED = {
   choose: flagsOf("choose"),
   engines: flagsOf("engines"),
@@ -66,11 +72,11 @@ export const SAVED = {
   "gate ab": flagsOf("gate ab"),
 };
 
-/** A file with one of them. */
+/** A file that contains the flags of exactly one of the saved commands. */
 export const commandSchema = settings({
   $schema: z.string().exactOptional(),
   title: z.string().exactOptional(),
   ...SAVED,
 }).refine((file) => Object.keys(file).filter((name) => name in SAVED).length === 1, {
-  message: "a file has one command",
+  message: "the file must contain exactly one command",
 });

@@ -1,10 +1,10 @@
-// Finds settings that have no effect, since none of the targets knows them.
+// Finds settings that have no effect because none of the targets supports them.
 
 import type { Wrong } from "./explain.ts";
 import { SETTINGS } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
 
-/** @param part as it stands in an experiment file */
+/** @param part the part as written in an experiment file */
 export function idleSettings(
   part: Readonly<Record<string, unknown>>,
   targets: readonly TargetKind[],
@@ -21,7 +21,7 @@ export function idleSettings(
   });
 }
 
-/** @param path of a setting: `workload.cold` */
+/** @param path the path of a setting, such as `workload.cold` */
 export function hasEffect(path: string, target: TargetKind): boolean {
   return whyIdle(path, [target]) === undefined;
 }
@@ -30,5 +30,5 @@ function whyIdle(path: string, targets: readonly TargetKind[]): string | undefin
   const { targets: known = targets } = SETTINGS.find((each) => each.path === path) ?? {};
   if (targets.some((target) => known.includes(target))) return undefined;
   const name = path.split(".").at(-1);
-  return `${name} has no effect here: it is for target ${known.join(", ")}`;
+  return `${name} has no effect here; it applies only to target ${known.join(", ")}`;
 }

@@ -1,5 +1,5 @@
-// The kinds of values that settings have. Each reads what people write, in a file or behind a flag,
-// and has one text for what is wrong with it.
+// Schemas for the types of setting values. Each schema parses a value as users write it, in a file
+// or after a flag, and reports the same error message in both cases.
 
 import { z } from "zod";
 import { quoted, unknownName } from "../../workloads/nearest.ts";
@@ -13,12 +13,15 @@ import {
   type Units,
 } from "../system/quantity.ts";
 
-/** A name that the user gives: of a node, a data centre, a part. */
+/** A user-chosen name, such as that of a node, a data centre or a part. */
 export const name = z
   .string()
-  .regex(/^[\w.-]{1,64}$/, 'letters, digits and "._-", 1 to 64 of them');
+  .regex(
+    /^[\w.-]{1,64}$/,
+    'a name must be 1 to 64 characters long and contain only letters, digits and "._-"',
+  );
 
-/** A group of settings without any others. */
+/** A group of settings that rejects unknown keys. */
 export function settings<Shape extends z.ZodRawShape>(shape: Shape) {
   const names = Object.keys(shape);
   return z.strictObject(shape, {
@@ -30,21 +33,23 @@ export function settings<Shape extends z.ZodRawShape>(shape: Shape) {
   });
 }
 
-/** Accepts a name alone as settings with only this name. */
+/** Accepts a bare string as shorthand for `{ [key]: string }`. */
 export function orName<Schema extends z.ZodType>(schema: Schema, key: string, what: string) {
   const named = z.string().transform((text): unknown => ({ [key]: text }));
   return z.union([named.pipe(schema), schema], what);
 }
 
-/** One value, or a list for runs with each value. The result is always a list. */
+/** Accepts one value, or a list of values to run in turn. The output is always a list. */
 export function oneOrMore<Schema extends z.ZodType>(schema: Schema) {
-  return z.union([schema, z.array(schema).min(1, "an empty list: name one at least")]).transform(
-    // TypeScript cannot distinguish the two, but no setting is itself a list.
-    (given) => (Array.isArray(given) ? given : [given]) as z.output<Schema>[],
-  );
+  return z
+    .union([schema, z.array(schema).min(1, "the list is empty; specify at least one value")])
+    .transform(
+      // TypeScript cannot distinguish the two cases; the cast is safe because no value is a list.
+      (given) => (Array.isArray(given) ? given : [given]) as z.output<Schema>[],
+    );
 }
 
-/** One value of each list. */
+/** Replaces each list-valued property with a single element of that list. */
 export type OneOfEach<T extends Readonly<Record<string, unknown>>> = {
   readonly [Name in keyof T]: T[Name] extends readonly (infer Value)[] | undefined ? Value : never;
 };
@@ -54,7 +59,7 @@ export function choice<const Names extends readonly string[]>(what: string, name
   const error = ({ input }: { readonly input?: unknown }) =>
     typeof input === "string"
       ? unknownName(what, input, names)
-      : `${what}: give one of ${names.join(", ")}`;
+      : `${what} must be one of ${names.join(", ")}`;
   return z.enum(names, { error });
 }
 
@@ -66,31 +71,31 @@ interface Range {
 
 /** An integer: 1000000, 1e6 or 1M. */
 export function count(range: Range) {
-  const text = "a whole number, as 5000 or 1M";
+  const text = "an integer, such as 5000 or 1M";
   return quantity({ units: COUNT_UNITS, text, example: "1M", whole: true, ...range });
 }
 
 /** Bytes: 1000 or 1KiB. */
 export function size(range: Range) {
-  const text = "a size, as 1000 or 1KiB";
+  const text = "a size, such as 1000 or 1KiB";
   return quantity({ units: BYTE_UNITS, text, example: "1KiB", whole: true, ...range });
 }
 
 /** Operations per second, above 0. */
 export function rate() {
-  const text = "operations a second, as 5000 or 5k";
+  const text = "a rate in operations per second, such as 5000 or 5k";
   return quantity({ units: COUNT_UNITS, text, example: "5k", whole: false, min: 0.001 });
 }
 
 export function factor() {
-  const text = "a factor above 1, as 10";
+  const text = "a factor greater than 1, such as 10";
   const given = quantity({ units: COUNT_UNITS, text, example: "10", whole: false, min: 0 });
-  return given.refine((value) => value > 1, "a factor above 1");
+  return given.refine((value) => value > 1, "the factor must be greater than 1");
 }
 
 /** Compressed size / original size, 0 to 1: 0.25 or 25%. */
 export function compressionRatio() {
-  const text = "compressed size / original size, from 0 to 1: write 0.25 or 25% for 4:1";
+  const text = "a ratio of compressed to original size, from 0 to 1; write 0.25 or 25% for 4:1";
   return z
     .union([z.number(), z.string()], `expected ${text}`)
     .meta({ examples: [0.25] })
@@ -106,7 +111,7 @@ export function compressionRatio() {
 
 /** Milliseconds, written with a unit: 200ms, 5s, 2min, 1h. */
 export function duration(range: Range) {
-  const text = "a time with its unit, as 200ms, 5s, 2min or 1h";
+  const text = "a duration with a unit, such as 200ms, 5s, 2min or 1h";
   return quantity({ units: TIME_UNITS, text, example: "5s", whole: false, ...range });
 }
 

@@ -1,4 +1,4 @@
-// `--latency`: selects a latency model for messages between nodes, by name or from a file.
+// Parses `--latency`, which selects a model for inter-node message latency, by name or file.
 
 import { unknownName } from "../../workloads/nearest.ts";
 import { LatencyFileError, readLatencies } from "../staleness/latency-file.ts";
@@ -6,7 +6,7 @@ import { LATENCY_MODEL_NAMES, type LatencyModel, namedModel } from "../staleness
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 
-/** Throws UsageError with the invalid line of a file. */
+/** Loads a latency model. Throws UsageError naming the line at fault if the file is invalid. */
 export function modelOf(given: string | undefined): LatencyModel {
   if (given === undefined || LATENCY_MODEL_NAMES.includes(given)) return namedModel(given);
   try {
@@ -21,9 +21,9 @@ function latencyText(file: string): string {
   try {
     return readInput(file);
   } catch (error) {
-    // A text that does not look like a path was meant as a name.
+    // An argument that does not look like a path was probably meant as a model name.
     if (!(error instanceof UsageError) || /[./\\]/.test(file)) throw error;
     const unknown = unknownName("model", file, LATENCY_MODEL_NAMES);
-    throw new UsageError(`--latency: ${unknown}; nor is there a file of this name`);
+    throw new UsageError(`--latency: no file with this name, and ${unknown}`);
   }
 }

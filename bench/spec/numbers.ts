@@ -22,22 +22,22 @@ interface Range {
   readonly max?: number;
 }
 
-/** Splits a list of values: 400,1KiB. A number with a comma of its own, as 1,000, stays whole. */
+/** Splits a list of values: 400,1KiB. A single number with a comma, such as 1,000, is not split. */
 export function parseValues(flag: string, text: string): string[] {
   return hasOwnComma(text) ? [text] : parseList(flag, text);
 }
 
-/** Parses an integer; throws UsageError for another text or a number out of range. */
+/** Parses an integer. Throws UsageError if the text is not an integer or is out of range. */
 export function parseCount(flag: string, text: string, range: Range): number {
   return inRange(flag, text, parseAmount(text, COUNT_UNITS), range, COUNT_UNITS);
 }
 
-/** Parses operations per second, which may have a fraction. */
+/** Parses a rate in operations per second, which may be fractional. */
 export function parseRate(flag: string, text: string, range: Range): number {
   return inRange(flag, text, parseAmount(text, COUNT_UNITS), range);
 }
 
-/** Parses a number that may have a fraction, as a share; `parseRate` is for rates. */
+/** Parses a number that may be fractional, such as a ratio. Use `parseRate` for rates. */
 export function parseNumber(flag: string, text: string, range: Range): number {
   return inRange(flag, text, parseQuantity(text, COUNT_UNITS), range);
 }
@@ -46,18 +46,17 @@ export function parseBytes(flag: string, text: string, range: Range): number {
   return inRange(flag, text, parseAmount(text, BYTE_UNITS), range, BYTE_UNITS);
 }
 
-/** Returns milliseconds. @param range in milliseconds. */
+/** Parses a duration. Both the result and `range` are in milliseconds. */
 export function parseDuration(flag: string, text: string, range: Range): number {
   const valueMs = parseQuantity(text, TIME_UNITS);
   if (!Number.isNaN(valueMs)) return inRange(flag, text, valueMs, range);
-  const what = `${quoted(text)} is not a time with its unit, as 200ms, 5s or 2min`;
+  const what = `${quoted(text)} is not a duration with a unit, such as 200ms, 5s or 2min`;
   throw new UsageError(`${flag} ${explainSigns(text, TIME_UNITS, false) ?? what}`);
 }
 
 /**
- * Parses a time for a flag that names its unit, which a number without one then has.
- *
- * @param range in this unit, as the result.
+ * Parses a duration for a flag that implies a unit. A bare number is taken to be in `unit`, and so
+ * are `range` and the result.
  */
 export function parseTimeIn(
   unit: keyof typeof TIME_UNITS,
@@ -66,26 +65,26 @@ export function parseTimeIn(
   range: Range,
 ): number {
   const unitMs = TIME_UNITS[unit];
-  // A count of units may have its suffix too: 1k seconds.
+  // A bare number may have a count suffix: 1k means 1,000 of `unit`.
   const counts = Object.entries(COUNT_UNITS).map(([name, n]) => [name, n * unitMs]);
   const value = parseQuantity(text, { ...Object.fromEntries(counts), ...TIME_UNITS }) / unitMs;
   if (!Number.isNaN(value)) return inRange(flag, text, value, range);
-  const what = `${quoted(text)} is not a time, as 5, 5${unit} or 1h`;
+  const what = `${quoted(text)} is not a duration, such as 5, 5${unit} or 1h`;
   throw new UsageError(`${flag} ${explainSigns(text, TIME_UNITS, false) ?? what}`);
 }
 
-/** @param whole units of a number that must be whole; absent for others. */
+/** Validates a parsed value. `integerUnits` is specified if the value must be an integer. */
 function inRange(flag: string, text: string, value: number, range: Range, whole?: Units): number {
   const max = range.max ?? Number.MAX_SAFE_INTEGER;
   if (Number.isNaN(value) || (whole !== undefined && !Number.isInteger(value))) {
     const signs = explainSigns(text, whole ?? COUNT_UNITS, whole !== undefined);
-    const kind = whole === undefined ? "a number" : "a whole number";
-    const what = whole === BYTE_UNITS ? "a size, as 400 or 4KiB" : kind;
+    const kind = whole === undefined ? "a number" : "an integer";
+    const what = whole === BYTE_UNITS ? "a size, such as 400 or 4KiB" : kind;
     throw new UsageError(`${flag} ${signs ?? `${quoted(text)} is not ${what}`}`);
   }
   if (value >= range.min && value <= max) return value;
   const to = range.max === undefined && value < range.min ? "" : ` and at most ${max}`;
-  const from = range.min === Number.MIN_VALUE ? "above 0" : `at least ${range.min}`;
+  const from = range.min === Number.MIN_VALUE ? "greater than 0" : `at least ${range.min}`;
   throw new UsageError(`${flag} ${quoted(text)} must be ${from}${to}`);
 }
 
@@ -96,12 +95,13 @@ export function parseIndexes(flag: string, text: string): number[] {
   for (const part of text.split(",")) {
     const match = /^(\d{1,7})(?:-(\d{1,7}))?$/.exec(part);
     if (match === null) {
-      const example = "write a list such as 0,3-7, or none";
-      throw new UsageError(`${flag} ${quoted(text)} is no list of numbers; ${example}`);
+      const example = "use a list such as 0,3-7, or none";
+      throw new UsageError(`${flag} ${quoted(text)} is not a list of numbers; ${example}`);
     }
     const from = Number(match[1]);
     const to = Number(match[2] ?? from);
-    if (to < from) throw new UsageError(`${flag}: ${part} runs backwards; write ${to}-${from}`);
+    if (to < from)
+      throw new UsageError(`${flag}: the range ${part} is reversed; use ${to}-${from}`);
     for (let index = from; index <= to; index++) indexes.add(index);
   }
   return [...indexes].sort((a, b) => a - b);
@@ -119,13 +119,14 @@ export function formatIndexes(indexes: readonly number[]): string {
   return parts.length === 0 ? "none" : parts.join(",");
 }
 
-/** Number of nodes by data centre, in the order of the flag. @throws UsageError */
+/** Parses `--dc` into node counts by data centre, in the specified order. Throws UsageError. */
 export function parseCentres(text: string): Record<string, number> {
   const centres = new Map<string, number>();
   for (const part of parseList("--dc", text)) {
     const [name = "", count = ""] = part.split(":");
-    if (name === "") throw new UsageError(`--dc ${part}: a data centre has a name, as eu:3`);
-    if (centres.has(name)) throw new UsageError(`--dc ${text}: ${name} is given twice`);
+    if (name === "")
+      throw new UsageError(`--dc ${part}: missing data centre name; use the form eu:3`);
+    if (centres.has(name)) throw new UsageError(`--dc ${text}: ${name} is listed twice`);
     centres.set(name, parseCount(`--dc ${name}`, count, { min: 1 }));
   }
   return Object.fromEntries(centres);

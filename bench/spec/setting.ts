@@ -1,36 +1,36 @@
-// What the table says of a setting beside the kind of its values.
+// Metadata that the settings table (table.ts) attaches to the schema of a setting.
 
 import { z } from "zod";
 import { formatCount } from "../../reports/text/format.ts";
 import type { TargetKind } from "./targets.ts";
 
 interface About {
-  /** What it is, in sentences. `--help` has the first one. */
+  /** A description in full sentences. `--help` shows the first sentence. */
   readonly text: string;
-  /** The default in words, where it is no single value. */
+  /** A description of the default, if the default is not a single value. */
   readonly default?: string;
-  /** As `--help` shows it: `--clients <n>`. Absent for what only a file can say. */
+  /** The flag as `--help` shows it: `--clients <n>`. Absent for file-only settings. */
   readonly flag?: string;
-  /** Earlier spellings of its flag, which still work. */
+  /** Legacy spellings of the flag that are still accepted. */
   readonly older?: readonly string[];
-  /** What a number without a unit has behind these. */
+  /** The unit of a bare number after a legacy flag. */
   readonly olderUnit?: string;
-  /** The targets that know it; the default is all. */
+  /** The targets that support the setting; all of them by default. */
   readonly targets?: readonly TargetKind[];
 }
 
 export interface Setting extends About {
-  /** Its place in a part of an experiment file: `load.clients`. */
+  /** The setting's path within a part of an experiment file: `load.clients`. */
   readonly path: string;
-  /** Whether it only holds others. */
+  /** Whether this is a group that only contains other settings. */
   readonly isGroup: boolean;
-  /** The default as a file has it. */
+  /** The default value, in file syntax. */
   readonly value?: unknown;
 }
 
 const ABOUT = z.registry<About & Pick<Setting, "value">>();
 
-/** Describes a setting, for editors too. */
+/** Attaches metadata to a schema, and sets the description that editors display. */
 export function setting<Schema extends z.ZodType>(schema: Schema, about: About): Schema {
   const shown = about.default ?? defaultOf(schema);
   const text = shown === undefined ? about.text : `${about.text} Default: ${shown}.`;
@@ -44,7 +44,7 @@ export function setting<Schema extends z.ZodType>(schema: Schema, about: About):
   return described;
 }
 
-/** The default as people read it; undefined for none, and for a group of settings. */
+/** Formats the default for display; undefined if there is none, or for a group of settings. */
 function defaultOf(schema: z.ZodType): string | undefined {
   if (!(schema instanceof z.ZodPrefault)) return undefined;
   const { defaultValue: value } = schema.def;
@@ -54,14 +54,14 @@ function defaultOf(schema: z.ZodType): string | undefined {
 
 type Shape = Readonly<Record<string, z.ZodType>>;
 
-/** @param groups the settings in those of `part` that are groups */
+/** @param groups the schemas of those entries of `part` that are groups of settings */
 export function describeSettings(
   part: Shape,
   groups: Readonly<Record<string, { readonly shape: Shape }>>,
 ): Setting[] {
   return Object.entries(part).flatMap(([name, schema]) => {
     const own = ABOUT.get(schema)!;
-    // What all groups have is described once.
+    // Keys that are common to all groups, such as `as`, have no metadata and are not listed here.
     const its = Object.entries(groups[name]?.shape ?? {}).filter(([, each]) => ABOUT.has(each));
     const inside = its.map(([key, each]) => {
       const { targets = own.targets, ...about } = ABOUT.get(each)!;

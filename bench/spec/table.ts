@@ -1,7 +1,8 @@
-// All settings of what is measured. Experiment files, the flags of the commands that measure, their
-// help, the JSON Schema and the tables of docs/experiments.md come from here.
+// The table of all benchmark settings. It is the single source for experiment files, the flags and
+// help of the measuring commands, the JSON Schema and the tables in docs/experiments.md.
 //
-// Nearly every setting also accepts a list: its values are combined with those of all others.
+// Nearly every setting also accepts a list, whose values are combined with those of all other
+// settings.
 
 import { z } from "zod";
 import { LEVELS } from "../../cluster/replication/consistency.ts";
@@ -27,22 +28,22 @@ import { describeSettings, type Setting, setting } from "./setting.ts";
 import { STORE_TARGETS, TARGETS } from "./targets.ts";
 
 const NODES_MAX = 64;
-/** The most load generators of a run. */
+/** The maximum number of load generators in a run. */
 const CORES_MAX = 256;
 
 const address = z
   .string()
   .regex(
     /^([\w.-]+@)?(\[[0-9a-fA-F:]+\]|[^\s:@[\]]+):\d{1,5}$/,
-    "an address is HOST:PORT, or CLUSTER@HOST:PORT",
+    "an address must be HOST:PORT or CLUSTER@HOST:PORT",
   );
 
-/** A number for each data centre, or one for all. */
+/** Accepts one number per data centre, or a single number that applies to all of them. */
 const perCentre = (min: number) => {
   const each = count({ min, max: NODES_MAX });
   return z.union(
     [each, z.record(name, each)],
-    "expected a number, or one by data centre: {eu: 3, us: 3}",
+    "expected a number, or one per data centre: {eu: 3, us: 3}",
   );
 };
 
@@ -52,13 +53,13 @@ const engineSetting = z
     error: ({ input }) => explainSigns(input as string, BYTE_UNITS, false)!,
   });
 
-/** What an entry can have in each group. */
+/** The optional alias that an entry of any group can have. */
 const as = name.exactOptional().describe("Name of the entry in results, claims and charts.");
 
 /** The engine validates its own settings. */
 const engine = z
   .object({
-    name: z.string().describe("As without settings."),
+    name: z.string().describe("The name of the engine, or the path of its module."),
     as,
   })
   .catchall(oneOrMore(engineSetting))
@@ -69,14 +70,15 @@ const cluster = settings({
   nodes: setting(oneOrMore(perCentre(1)).prefault(3), {
     flag: "--nodes <n>",
     text:
-      "Nodes of the cluster. A number, or one per data centre: {eu: 3, us: 3}. They are named " +
-      "n1, n2, ... in this order. Every data centre with replicas has clients.",
+      "Number of nodes in the cluster. A single number, or one per data centre: " +
+      "{eu: 3, us: 3}. Nodes are named n1, n2, ... in this order. Clients run in " +
+      "every data centre that has replicas.",
   }),
   wan: setting(oneOrMore(duration({ min: 0, max: 60_000 })).prefault("0ms"), {
     text: "One-way latency between data centres, in virtual time: 40ms.",
   }),
   latency: setting(oneOrMore(z.string()).exactOptional(), {
-    text: "Latencies of messages: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/pbs.md), or a file.",
+    text: "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/pbs.md), or a file.",
     default: "lan",
     targets: ["sim"],
   }),
@@ -86,8 +88,8 @@ const keyspace = settings({
   as,
   n: setting(oneOrMore(perCentre(0)).exactOptional(), {
     flag: "--n <n>",
-    text: "Replicas of a key in each data centre. One number, or {eu: 2, us: 1}.",
-    default: "3, or as many as there are nodes",
+    text: "Replicas per key in each data centre. A single number, or {eu: 2, us: 1}.",
+    default: "3, or the number of nodes if lower",
   }),
   conflicts: setting(
     oneOrMore(choice("conflict policy", ["dvv", "vector-clock", "lww", "linearizable"])).prefault(
@@ -96,38 +98,44 @@ const keyspace = settings({
     {
       flag: "--conflicts <policy>",
       text:
-        "Concurrent writes: dvv and vector-clock keep both, lww loses one, and linearizable has " +
-        "none.",
+        "Policy for concurrent writes: dvv and vector-clock keep both, lww discards one, and " +
+        "linearizable orders them.",
     },
   ),
   quorum: setting(oneOrMore(choice("quorum", ["strict", "sloppy"])).prefault("strict"), {
-    text: "With sloppy, other nodes stand in for those that are down; with strict, none do.",
+    text:
+      "With sloppy, fallback nodes substitute for replicas that " +
+      "are down; with strict, they do not.",
   }),
 });
 
 const level = choice("level", LEVELS);
-const asked = z.union([level, count({ min: 1 })], "expected a number, or a level as QUORUM");
+const asked = z.union([level, count({ min: 1 })], "expected a number, or a level such as QUORUM");
 
 const consistency = settings({
   as,
   level: setting(oneOrMore(level).exactOptional(), {
     flag: "--level <level>",
-    text: "Level of reads and writes, instead of r and w (docs/quorums.md).",
+    text: "Consistency level of reads and writes, instead of r and w (docs/quorums.md).",
     default: "QUORUM",
   }),
   r: setting(oneOrMore(asked).exactOptional(), {
     flag: "--r <n>",
-    text: "Replicas that must answer a read. A number, or a level; r and w go together.",
+    text:
+      "Replicas that must respond to a read. A number or a " +
+      "level; r and w must be set together.",
   }),
   w: setting(oneOrMore(asked).exactOptional(), {
     flag: "--w <n>",
-    text: "Replicas that must answer a write.",
+    text: "Replicas that must acknowledge a write.",
   }),
   pr: setting(oneOrMore(count({ min: 0 })).prefault(0), {
-    text: "How many of the replicas that answer a read must be primaries instead of stand-ins.",
+    text: "How many of the replicas that respond to a read must be primaries, not fallback nodes.",
   }),
   pw: setting(oneOrMore(count({ min: 0 })).prefault(0), {
-    text: "How many of the replicas that answer a write must be primaries instead of stand-ins.",
+    text:
+      "How many of the replicas that acknowledge a write must " +
+      "be primaries, not fallback nodes.",
   }),
   fanOut: setting(oneOrMore(choice("fan-out", ["all", "r"])).prefault("all"), {
     flag: "--fan-out <who>",
@@ -137,16 +145,16 @@ const consistency = settings({
     oneOrMore(choice("read repair", ["background", "blocking", "off"])).prefault("background"),
     {
       flag: "--repair <when>",
-      text: "Read repair of replicas that are behind: background, blocking, off.",
+      text: "Read repair of stale replicas: background, blocking, off.",
     },
   ),
 })
   .refine(({ level, r, w }) => level === undefined || (r === undefined && w === undefined), {
-    message: "level is for reads and writes: leave r and w out, or give them levels",
+    message: "level cannot be combined with r and w; remove r and w, or set them to levels instead",
     path: ["level"],
   })
   .refine(({ r, w }) => (r === undefined) === (w === undefined), {
-    message: "r and w go together: give both",
+    message: "r and w must be set together; specify both",
   });
 
 const properties = z.record(z.string(), oneOrMore(z.union([z.string(), z.number(), z.boolean()])));
@@ -154,87 +162,92 @@ const properties = z.record(z.string(), oneOrMore(z.union([z.string(), z.number(
 const workload = settings({
   as,
   name: setting(oneOrMore(z.string()), {
-    text: "Operations and their keys: workloada to workloadf, or another of docs/workloads.md.",
+    text:
+      "The operation mix and key distribution: workloada to workloadf, or another workload " +
+      "from docs/workloads.md.",
   }),
   records: setting(oneOrMore(count({ min: 1 })).prefault(10_000), {
     flag: "--records <n>",
-    text: "Records loaded before, untimed.",
+    text: "Records to load before measuring (not timed).",
   }),
   operations: setting(oneOrMore(count({ min: 1 })).exactOptional(), {
     flag: "--operations <n>",
-    text: "Measured operations. With `time` too, the run ends at the first limit.",
+    text:
+      "Operations to measure. If `time` is also set, the run " +
+      "ends at whichever limit comes first.",
     default: "100,000; with `time` alone there is no limit",
   }),
   warmup: setting(oneOrMore(count({ min: 0 })).exactOptional(), {
     flag: "--warmup <n>",
-    text: "Operations before the measured ones.",
-    default: "5 % of them, at most 20,000",
+    text: "Warm-up operations to run before measuring.",
+    default: "5 % of the operations, at most 20,000",
   }),
   cold: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
     flag: "--cold",
     text:
-      "Measures without warm-up, and with no page of the store's files in memory. The store is " +
-      "reopened for that. Needs Linux.",
+      "Measure without warm-up, and with the store's files evicted from the page cache. The " +
+      "store is reopened first. Requires Linux.",
     targets: ["engine", "process"],
   }),
   time: setting(oneOrMore(duration({ min: 1, max: 7 * 86_400_000 })).exactOptional(), {
     flag: "--time <time>",
-    text: "The longest time that the measured part may take, as 30s.",
+    text: "Time limit for the measured phase, such as 30s.",
     older: ["--max-time"],
     olderUnit: "s",
   }),
   value: setting(oneOrMore(size({ min: 0, max: 2 ** 30 })).prefault(1000), {
     flag: "--value <bytes>",
-    text: "Bytes of a value, as 1KiB.",
+    text: "Size of a value, such as 1KiB.",
     older: ["--value-size"],
   }),
   compressionRatio: setting(oneOrMore(compressionRatio()).exactOptional(), {
     flag: "--compression-ratio <ratio>",
     text: "Compressed size / original size of values, from 0 to 1 (incompressible).",
-    default: "0.5; YCSB's workloads have YCSB's random bytes",
+    default: "0.5; YCSB workloads use YCSB's random bytes",
   }),
   trace: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--trace <file>",
     text:
-      "Operations that workload trace replays, as CSV: operation,key,size (docs/workloads.md). " +
-      "All of them, unless operations or time say otherwise.",
+      "CSV file that the trace workload replays: operation,key,size (docs/workloads.md). The " +
+      "entire file is replayed unless `operations` or `time` sets a limit.",
     targets: ["engine", "process", "processes", "store"],
   }),
   properties: setting(properties.prefault({}), {
     flag: "--property <name=value>",
-    text: "Properties of the workload, by YCSB's names. Give all proportions, with the sum 1.",
+    text: "Workload properties, using YCSB's names. Specify all proportions; they must sum to 1.",
   }),
 })
   .refine(({ cold, warmup }) => warmup === undefined || !cold?.every(Boolean), {
-    message: "a cold store is measured without warm-up: leave warmup out, or cold",
+    message: "a cold store is measured without warm-up; remove either warmup or cold",
     path: ["warmup"],
   })
   .refine(({ name, trace }) => trace === undefined || name.includes(TRACE.name), {
-    message: "it is for workload trace, which is not in this run: name that, or leave this out",
+    message:
+      "a trace file requires the trace workload; select that workload, or remove this setting",
     path: ["trace"],
   });
 
 const changing = settings({
-  from: rate().describe("Operations a second at the beginning."),
-  to: rate().describe("Operations a second at the end, and from then on."),
-  over: duration({ min: 1 }).describe("Length of the change, from the first operation on."),
+  from: rate().describe("Operations per second at the start of the ramp."),
+  to: rate().describe("Operations per second at the end of the ramp and afterwards."),
+  over: duration({ min: 1 }).describe("Duration of the ramp, counted from the first operation."),
   steps: count({ min: 2, max: 1000 })
     .exactOptional()
-    .describe("Makes the ramp a staircase of so many equal steps, the first at `from`."),
+    .describe("Divides the ramp into this many equal steps, the first at `from`."),
 });
 
 const limit = () => duration({ min: 0.001 }).exactOptional();
 const highest = settings({
   p50: limit(),
   p95: limit(),
-  p99: limit().describe("The 99th percentile of the response time stays under it: 10ms."),
+  p99: limit().describe("Upper limit on the 99th percentile of the response time: 10ms."),
   p999: limit(),
   from: rate().default(1000).describe("The rate that is tried first. Default: 1000."),
   tries: count({ min: 1, max: 50 })
     .default(12)
-    .describe("The most runs of the search. Default: 12."),
+    .describe("Maximum number of runs in the search. Default: 12."),
 }).refine(({ p50, p95, p99, p999 }) => [p50, p95, p99, p999].some((each) => each !== undefined), {
-  message: "name a limit, as p99: 10ms",
+  message: "specify at least one latency limit, such as p99: 10ms",
 });
 
 const load = settings({
@@ -242,29 +255,29 @@ const load = settings({
   clients: setting(oneOrMore(count({ min: 1, max: 1_000_000 })).prefault(16), {
     flag: "--clients <n>",
     text:
-      "Logical clients. Without a rate, each waits for its answer; with a rate, it is the " +
+      "Logical clients. Without a rate, each waits for its response; with a rate, it is the " +
       "maximum number of requests in flight.",
     older: ["--concurrency", "--threads"],
   }),
   cores: setting(oneOrMore(count({ min: 1, max: CORES_MAX })).exactOptional(), {
     flag: "--cores <n>",
     text:
-      "Load generators that share the clients. They are threads for an engine, and processes " +
-      "for other targets; sim and process have one.",
+      "Number of load generators that the clients are divided among. They are threads for an " +
+      "engine and processes for other targets; sim and process always use one.",
     default: "one",
   }),
   thinkTime: setting(
     oneOrMore(
       duration({ min: 0, max: 3_600_000 }).refine(
         Number.isInteger,
-        "whole milliseconds, as 5ms: timers are no finer",
+        "must be a whole number of milliseconds, such as 5ms, because timers have 1 ms resolution",
       ),
     ).exactOptional(),
     {
       flag: "--think-time <time>",
       text:
-        "Pause of each client between an answer and its next operation, as 5ms. Timers may add a " +
-        "millisecond. Not with a rate.",
+        "Pause between a response and the client's next operation, such as 5ms. Timers may " +
+        "add a millisecond. Cannot be combined with a rate.",
       default: "none",
     },
   ),
@@ -273,14 +286,14 @@ const load = settings({
     {
       flag: "--rate <ops>",
       text:
-        "Operations per second, independent of how fast the store answers. {from, to, over} is a " +
-        "ramp, with steps in steps.",
+        "Operations per second, regardless of how fast the store responds. {from, to, over} " +
+        "defines a ramp; add `steps` for a stepped ramp.",
       default: "none",
     },
   ),
   arrivals: setting(
-    oneOrMore(choice("law of arrivals", ["constant", "poisson"])).prefault("constant"),
-    { flag: "--arrivals <law>", text: "Arrivals of operations at a rate: constant, or poisson." },
+    oneOrMore(choice("arrival process", ["constant", "poisson"])).prefault("constant"),
+    { flag: "--arrivals <law>", text: "Arrival process when a rate is set: constant or poisson." },
   ),
   waitForCompactions: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
     flag: "--wait-for-compactions",
@@ -294,15 +307,17 @@ const load = settings({
   }),
 })
   .refine(({ rate, highest }) => rate === undefined || highest === undefined, {
-    message: "the highest rate is looked for: leave `rate` out, or `highest`",
+    message: "a rate cannot be combined with `highest`, which searches for it; remove one of them",
     path: ["rate"],
   })
   .refine(({ rate, highest, thinkTime }) => !thinkTime || !(rate ?? highest), {
-    message: "at a rate, arrivals decide when the next operation is sent: leave one of them out",
+    message:
+      "think time cannot be combined with a rate, which determines when each operation is " +
+      "sent; remove one of them",
     path: ["thinkTime"],
   })
   .refine(({ cores, waitForCompactions }) => !cores || !waitForCompactions?.includes(true), {
-    message: "several load generators do not wait for each other: leave cores out",
+    message: "waiting for compactions is not supported with several load generators; remove cores",
     path: ["waitForCompactions"],
   });
 
@@ -311,33 +326,35 @@ const store = settings({
   address: setting(z.string().exactOptional(), {
     flag: "--store <address>",
     text:
-      "Address of a running database, as redis://HOST:PORT (docs/stores.md). Passwords are not " +
-      "stored.",
+      "Address of a running database, such as redis://HOST:PORT " +
+      "(docs/stores.md). Passwords are not stored.",
   }),
   start: setting(choice("store", LOCAL_STORES).exactOptional(), {
     text: "Database to start on this machine for each run: redis, etcd, postgres, cassandra.",
   }),
   nodes: setting(oneOrMore(count({ min: 1, max: 10 })).exactOptional(), {
-    text: "With start, servers that take writes. 3 or more of redis are a cluster.",
+    text:
+      "With `start`: the number of servers that accept writes. 3 or " +
+      "more Redis servers form a cluster.",
     default: "1",
   }),
   replicas: setting(oneOrMore(count({ min: 0, max: 6 })).prefault(0), {
-    text: "With start, replicas of each of these servers.",
+    text: "With `start`: the number of replicas of each of those servers.",
   }),
   reads: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--read-level <level>",
     older: ["--reads"],
-    text: "Consistency level of reads, by the database's own name.",
-    default: "the first one that it has",
+    text: "Consistency level of reads, using the database's own name for it.",
+    default: "the first level that the database supports",
   }),
   writes: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--write-level <level>",
     older: ["--writes"],
-    text: "Consistency level of writes, by the database's own name.",
-    default: "the first one that it has",
+    text: "Consistency level of writes, using the database's own name for it.",
+    default: "the first level that the database supports",
   }),
 }).refine(({ address, start }) => (address === undefined) !== (start === undefined), {
-  message: "give the address of a store that runs, or start",
+  message: "specify either the `address` of a running database or `start`, but not both",
 });
 
 const OF_CLUSTERS = ["sim", "process", "processes", "remote"] as const;
@@ -345,14 +362,14 @@ const OF_CLUSTERS = ["sim", "process", "processes", "remote"] as const;
 const part = {
   repeat: setting(count({ min: 1, max: 10_000 }).prefault(1), {
     flag: "--repeat <n>",
-    text: "Runs of each setting. A ranking needs 3.",
+    text: "Runs per configuration. A ranking requires 3.",
   }),
   target: setting(oneOrMore(choice("target", TARGETS)).exactOptional(), {
     text:
-      "Where it runs. engine: an engine alone. sim: a cluster in virtual time. process: a " +
-      "cluster in one process. processes: one process per node. remote: a running cluster. " +
-      "store: another database. computed: no store, but a figure of an algorithm.",
-    default: "what the other settings are for: engine, process, store or computed",
+      "What to benchmark. engine: an engine alone. sim: a cluster in virtual time. process: " +
+      "a cluster in one process. processes: one process per node. remote: a running cluster. " +
+      "store: an external database. computed: a metric of an algorithm, without a store.",
+    default: "inferred from the other settings: engine, process, store or computed",
   }),
   addresses: setting(z.array(address).min(1).exactOptional(), {
     text: "Nodes of a running cluster, as HOST:PORT.",
@@ -361,7 +378,7 @@ const part = {
   store: setting(
     oneOrMore(orName(store, "address", "expected an address, or {start: redis}")).exactOptional(),
     {
-      text: "Other databases, instead of an engine or cluster of ringbench.",
+      text: "External databases to benchmark instead of a ringbench engine or cluster.",
       targets: ["store"],
     },
   ),
@@ -371,15 +388,15 @@ const part = {
     ),
     {
       text:
-        "hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite, or your own. With its own settings" +
-        " (docs/settings.md), which apply to every node: {name: lsm, memtableBytes: [4MiB, " +
-        "8MiB]}.",
+        "hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite, or your own. May include " +
+        "engine settings (docs/settings.md), which apply to every node: {name: lsm, " +
+        "memtableBytes: [4MiB, 8MiB]}.",
       targets: ["engine", ...OF_CLUSTERS],
     },
   ),
   durability: setting(oneOrMore(choice("durability", DURABILITIES)).prefault("os"), {
     flag: "--durability <level>",
-    text: "What an acknowledged write survives, on each replica: memory, os, group, sync.",
+    text: "Durability of an acknowledged write on each replica: memory, os, group, sync.",
     targets: STORE_TARGETS,
   }),
   cache: setting(oneOrMore(size({ min: 0 })).prefault("32MiB"), {
@@ -391,8 +408,9 @@ const part = {
   memory: setting(oneOrMore(size({ min: 1 })).exactOptional(), {
     flag: "--memory <bytes>",
     text:
-      "Limit for the memory of an engine, with the page cache of its files. In a cluster of " +
-      "processes and for a database that is started, each node has it. Needs Linux.",
+      "Memory limit for an engine, including the page cache of its files. For a " +
+      "multi-process cluster or a database that ringbench starts, the limit applies to each " +
+      "node. Requires Linux.",
     default: "none",
     targets: ["engine", "processes", "store"],
   }),
@@ -406,7 +424,7 @@ const part = {
   }),
   consistency: setting(
     oneOrMore(orName(consistency, "level", "expected a level, or {r: 2, w: 2}")).prefault({}),
-    { text: "How many replicas must answer a read and a write.", targets: OF_CLUSTERS },
+    { text: "How many replicas must respond to a read and to a write.", targets: OF_CLUSTERS },
   ),
   workload: setting(oneOrMore(orName(workload, "name", "expected a workload, or its settings")), {
     text: "The operations, and the records that they work on.",
@@ -424,7 +442,7 @@ const part = {
       )
       .prefault([]),
     {
-      text: "Faults to inject. Several lists have names: {calm: [], killed: [...]}.",
+      text: "Faults to inject. To compare several lists, name them: {healthy: [], killed: [...]}.",
       default: "none",
       targets: [...OF_CLUSTERS, "store"],
     },
@@ -439,13 +457,19 @@ const part = {
     oneOrMore(
       orName(detection, "protocol", "expected a protocol, or {protocol: swim, members: 16}"),
     ).exactOptional(),
-    { text: "How soon a failure is noticed, and how often by mistake.", targets: ["computed"] },
+    {
+      text: "How quickly failures are detected, and how often they are reported falsely.",
+      targets: ["computed"],
+    },
   ),
   staleness: setting(
     oneOrMore(
       orName(staleness, "latency", "expected a model, or {latency: lnkd-disk, r: 1}"),
     ).exactOptional(),
-    { text: "How many reads are stale by the model of PBS (docs/pbs.md).", targets: ["computed"] },
+    {
+      text: "The fraction of stale reads predicted by the PBS model (docs/pbs.md).",
+      targets: ["computed"],
+    },
   ),
 };
 
@@ -453,7 +477,7 @@ const part = {
 export const partSchema = settings(part);
 export type PartSettings = z.output<typeof partSchema>;
 
-/** The same where each part of a file can have its own workload. */
+/** Like `partSchema`'s shape, but the workload is optional because each part may set its own. */
 export const sharedPart = { ...part, workload: part.workload.exactOptional() };
 
 const GROUPS = {
@@ -468,16 +492,16 @@ const GROUPS = {
   staleness,
 };
 
-/** The whole table. Groups stand before the settings in them. */
+/** The complete table. Each group precedes the settings that it contains. */
 export const SETTINGS: readonly Setting[] = describeSettings(part, GROUPS);
 
-/** A setting of a whole file, which has no other for its parts. */
+/** Applies to the entire file; parts cannot override it. */
 export const seed = setting(count({ min: 0, max: 2 ** 52 }).prefault(1), {
   flag: "--seed <n>",
   text: "Determines the order of the runs, and all random choices in them.",
 });
 
-/** What a command can ask for: a part, and its seed. */
+/** The settings that a command can accept: those of a part, plus the seed. */
 export const askedSchema = settings({ ...part, seed });
 export type AskedSettings = z.output<typeof askedSchema>;
 export const ASKED: readonly Setting[] = [...SETTINGS, ...describeSettings({ seed }, {})];

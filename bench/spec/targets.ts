@@ -4,11 +4,11 @@
  */
 export const STORE_TARGETS = ["engine", "sim", "process", "processes", "remote", "store"] as const;
 
-/** The last one has no store: a figure of an algorithm is computed. */
+/** All targets. `computed` has no store; it computes a metric of an algorithm. */
 export const TARGETS = [...STORE_TARGETS, "computed"] as const;
 export type TargetKind = (typeof TARGETS)[number];
 
-/** Whether figures do not depend on the load of the machine, so that several runs go at once. */
+/** Whether the results are independent of machine load, so that runs can execute in parallel. */
 export function isVirtual({ target }: { readonly target: TargetKind }): boolean {
   return target === "sim" || target === "computed";
 }

@@ -1,5 +1,5 @@
-// An experiment with every default written out, as results carry it: defaults change, and the same
-// file would then be another experiment.
+// Fills in every default of an experiment. Results store this expanded form, because defaults
+// change between versions and the original file would then describe a different experiment.
 
 import { hasEffect } from "./idle.ts";
 import { SETTINGS } from "./table.ts";
@@ -7,7 +7,7 @@ import type { TargetKind } from "./targets.ts";
 
 type Raw = Readonly<Record<string, unknown>>;
 
-/** What a group is that is only a name: `consistency: QUORUM`. */
+/** For each group, the setting that a bare string stands for, as in `consistency: QUORUM`. */
 const NAMED: Readonly<Record<string, string>> = {
   engine: "name",
   store: "address",
@@ -18,12 +18,12 @@ const NAMED: Readonly<Record<string, string>> = {
   staleness: "latency",
 };
 
-/** Groups whose settings mean nothing without the group. */
+/** Groups whose defaults are filled in only if the group is present. */
 const OPTIONAL: ReadonlySet<string> = new Set(["store", "placement", "detection", "staleness"]);
 
-/** @param part as it stands in a file, with what it takes over */
+/** @param part the part as written in the file, including the settings that it inherits */
 export function writtenOut(part: Raw, targets: readonly TargetKind[]): Raw {
-  // A part may take over settings that are only for others.
+  // A part may inherit settings that apply only to the targets of other parts.
   const known = Object.entries(part).filter(([name]) => {
     return targets.some((target) => hasEffect(name, target));
   });

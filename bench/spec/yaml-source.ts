@@ -1,8 +1,9 @@
-// Parses the YAML of an experiment, and finds the positions of its values.
+// Parses the YAML of an experiment, and finds the positions of its values. Two YAML pitfalls are
+// handled here:
 //
-//  1. YAML turns words into numbers and nothing: 100.000 into 100, null into no value. Where a
-//     setting needs what the file says, the value is that text again (`keepWords`).
-//  2. A comma within a number begins the next setting or value; such numbers are refused.
+//  1. YAML coerces plain scalars: 100.000 becomes 100, and null becomes no value. Where a setting
+//     needs the literal text, the value is reset to its source text (`keepWords`).
+//  2. In flow style, a comma inside a number starts the next entry, so such numbers are rejected.
 
 import {
   type Document,
@@ -27,7 +28,7 @@ export class Source {
   readonly #lines: LineCounter;
 
   /**
-   * @param schema failsafe leaves all values as texts
+   * @param schema "failsafe" leaves all values as strings
    * @throws ExperimentError for invalid YAML
    */
   constructor(text: string, schema: "core" | "failsafe" = "core") {
@@ -36,23 +37,25 @@ export class Source {
     const document = parseDocument(text, options);
     this.#document = document;
     const commas = commasInNumbers(document, text).map(({ at, message }) => {
-      return { position: this.#positionOf(at), message };
+      return { position: this.#offsetToPosition(at), message };
     });
     if (commas.length > 0) throw new ExperimentError(commas);
     const [error] = document.errors;
     if (error !== undefined) {
-      // Text from web pages and word processors has other blanks behind colons and before names.
+      // Text pasted from web pages or word processors may contain non-ASCII spaces after colons and
+      // in the indentation.
       const blank = text.search(/(?<=:|^ *)[\u00a0\u202f\u3000]/m);
-      const position = this.#positionOf(blank < 0 ? error.pos[0] : blank);
-      const why = blank < 0 ? error.message : "this blank is no plain one: type it again";
-      throw new ExperimentError([{ position, message: `no YAML: ${why}` }]);
+      const position = this.#offsetToPosition(blank < 0 ? error.pos[0] : blank);
+      const why =
+        blank < 0 ? error.message : "found a non-ASCII space; replace it with a regular space";
+      throw new ExperimentError([{ position, message: `invalid YAML: ${why}` }]);
     }
     keepWords(document);
     try {
       this.data = document.toJS();
     } catch (cause) {
-      // An alias is undefined, or there are so many that they would fill the memory.
-      const message = `no YAML: ${(cause as Error).message}`;
+      // An alias is undefined, or expanding the aliases would exhaust memory.
+      const message = `invalid YAML: ${(cause as Error).message}`;
       throw new ExperimentError([{ position: { line: 1, column: 1 }, message }]);
     }
   }
@@ -69,8 +72,8 @@ export class Source {
   }
 
   /**
-   * The position of a value, or of the name of `key` in it. A list may be written as a single
-   * value; paths into such a list lead to that value.
+   * Returns the position of a value, or of the name of `key` in it. A list may be written as a
+   * single value; paths into such a list lead to that value.
    */
   positionOf(path: Path, key?: string): Position {
     let node = this.#document.contents as Node | null;
@@ -87,10 +90,13 @@ export class Source {
     const steps = found.map((step) =>
       typeof step === "number" ? `[${step}]` : `.${String(step)}`,
     );
-    return { ...this.#positionOf((name ?? node)?.range?.[0] ?? 0), path: steps.join("").slice(1) };
+    return {
+      ...this.#offsetToPosition((name ?? node)?.range?.[0] ?? 0),
+      path: steps.join("").slice(1),
+    };
   }
 
-  /** The node of a setting or list element. A setting without a value is located by its name. */
+  /** Finds a setting or list element. A setting without a value is located by its name. */
   #inside(given: Node | null, step: PropertyKey): { name?: Node; value: Node } | undefined {
     const node = isAlias(given) ? given.resolve(this.#document) : given;
     if (isSeq(node) && typeof step === "number") {
@@ -101,7 +107,7 @@ export class Source {
     const pairs = node.items as Pair<Scalar, Node | null>[];
     const pair = pairs.find(({ key }) => isScalar(key) && String(key.value) === String(step));
     if (pair !== undefined) return { name: pair.key, value: pair.value ?? pair.key };
-    // Settings that `<<` takes over stand elsewhere; of several sources the first counts.
+    // Settings merged with `<<` are defined elsewhere. The first source that has the key wins.
     for (const { key, value } of pairs) {
       if (typeof key.value !== "symbol") continue;
       for (const source of isSeq(value) ? (value.items as Node[]) : [value]) {
@@ -112,23 +118,23 @@ export class Source {
     return undefined;
   }
 
-  #positionOf(offset: number): Position {
+  #offsetToPosition(offset: number): Position {
     const { line, col } = this.#lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   }
 }
 
-/** Settings whose values are words, whatever they look like: `title: 2026`, `run: [sleep, 010]`. */
+/** Settings whose values are always strings: `title: 2026`, `run: [sleep, 010]`. */
 const OF_WORDS: ReadonlySet<unknown> = new Set([
   ...["title", "gate", "run", "undo"],
   ...["claims", "claim", "published", "source"],
 ]);
 
-/** Puts back what the file says where YAML has made a number or nothing of it. */
+/** Restores the source text of scalars that YAML wrongly coerced to a number or to null. */
 function keepWords(document: Document): void {
   visit(document, {
     Scalar(_key, node) {
-      // There is an engine of the name null.
+      // "null" is the name of an engine.
       const isWord = node.source === "null" || isAmbiguous(node.source ?? "");
       if (isWord) node.value = node.source;
     },
@@ -148,17 +154,19 @@ interface CommaMistake {
 }
 
 /**
- * Finds numbers such as 0,8 and 10,000 in braces and brackets, where the comma ends the value. What
- * follows is a setting that has a digit for a name and no value, or a list element as 000.
+ * Finds numbers such as 0,8 and 10,000 in braces and brackets, where the comma ends the value. The
+ * remainder is parsed as a key that starts with a digit and has no value, or as a list element such
+ * as 000.
  */
 function commasInNumbers(document: Document, text: string): CommaMistake[] {
   const mistakes: CommaMistake[] = [];
-  /** @param parts the beginning of a number, and what may be its rest. */
+  /** @param parts the start of a number, followed by the nodes that may be its remainder */
   const add = (parts: readonly Node[]) => {
     const at = parts[0]!.range![0];
     const number = text.slice(at, parts.at(-1)!.range![1]);
     const signs = explainSigns(number, { ...BYTE_UNITS, ...TIME_UNITS }, false);
-    if (signs !== undefined) mistakes.push({ at, message: `${signs}; a comma ends the value` });
+    if (signs !== undefined)
+      mistakes.push({ at, message: `${signs}; in YAML, a comma ends the value` });
   };
   visit(document, {
     Map(_key, { items, flow }) {

@@ -1,4 +1,4 @@
-// The answer of a choice: which engine to take, and how sure that is.
+// Builds the answer of `choose`: the recommended engine, and how certain the recommendation is.
 
 import type { Choice, ChoiceRow, JudgedWish } from "../../../reports/model/choice.ts";
 import {
@@ -16,7 +16,7 @@ import { formatDigits, formatRate } from "../../../reports/text/format.ts";
 import type { Ordering } from "./ordering.ts";
 import type { Wish } from "./requirements.ts";
 
-/** @param rows the fastest first */
+/** @param rows one row per engine, sorted with the fastest first */
 export function answerOf(
   rows: ChoiceRow[],
   ordering: Ordering,
@@ -36,22 +36,22 @@ export function answerOf(
   const labels = engines.map((name) => labelOf(name, rows));
   const rivals = rivalsOf({ rows, ...ordering }, best).map((name) => labelOf(name, rows));
   const rate = `${formatRate(fit[0]!.opsPerSec)} operations/s`;
-  // A faster one may break a limit.
-  const led = rows[0]!.engine === best ? "led" : "led those that keep the limits,";
+  // A faster engine may have exceeded a limit.
+  const led = rows[0]!.engine === best ? "led" : "led among the engines that meet the limits,";
   if (rows.length === 1) {
-    const kept = limits.length === 0 ? "" : ` and keeps ${listOf(limits)}`;
-    return { engines, text: `${labels[0]} did ${rate}${kept}. No other engine was measured.` };
+    const kept = limits.length === 0 ? "" : ` and meets ${listOf(limits)}`;
+    return { engines, text: `${labels[0]} reached ${rate}${kept}. No other engine was measured.` };
   }
   const sentences = [
     rivals.length === 0
-      ? `Take ${listOf(labels, "or")}: ${rate}.`
+      ? `Recommended: ${listOf(labels, "or")} (${rate}).`
       : `${listOf(labels)} ${led} with ${rate}, but ${listOf(rivals)} may be as fast: ` +
         `${describeStartsNeeded(findOpenPairs({ rows, ...ordering }, best))}.`,
     ...(equal.length === 0 ? [] : [`${listOf(labels)} are equally fast.`]),
     ...leadText(fit, ordering),
     ...(limits.length === 0
       ? []
-      : [`${listOf(labels)} ${equal.length === 0 ? "keeps" : "keep"} ${listOf(limits)}.`]),
+      : [`${listOf(labels)} ${equal.length === 0 ? "meets" : "meet"} ${listOf(limits)}.`]),
     ...openText(rows, open, best),
   ];
   return { engines, text: sentences.join(" ") };
@@ -63,23 +63,25 @@ function noneText(
   limits: readonly string[],
 ): string {
   if (rows.every(({ failure }) => failure !== undefined)) return "No engine could be measured.";
-  if (open.length === 0) return `No engine keeps ${listOf(limits)}.`;
+  if (open.length === 0) return `No engine meets ${listOf(limits)}.`;
   const names = listOf(open.map(({ engine }) => labelOf(engine, rows)));
   const doubts = open.flatMap(({ wishes = [] }) => wishes.filter(isUndecided));
   const texts = [...new Set(doubts.map(({ wish }) => wish))];
-  return `Undecided: ${names} may keep ${listOf(texts)}, or may not: ${describeDoubts(doubts)}.`;
+  return `Inconclusive: ${names} may or may not meet ${listOf(texts)}: ${describeDoubts(doubts)}.`;
 }
 
 function describeDoubts(doubts: readonly JudgedWish[]): string {
   if (doubts.some(({ interval }) => interval !== undefined)) return describeStartsNeeded(doubts);
-  return doubts.find(({ problem }) => problem)?.problem ?? "this traffic gives no figure for it";
+  return (
+    doubts.find(({ problem }) => problem)?.problem ?? "this traffic does not produce the metric"
+  );
 }
 
 function isUndecided({ verdict }: JudgedWish): boolean {
   return verdict === "undecided";
 }
 
-/** Names those that were faster than the answer, and may keep the limits too. */
+/** Names the engines that were faster than the recommended one and may also meet the limits. */
 function openText(rows: readonly ChoiceRow[], open: readonly ChoiceRow[], best: string): string[] {
   const ahead = rows.slice(
     0,
@@ -89,10 +91,12 @@ function openText(rows: readonly ChoiceRow[], open: readonly ChoiceRow[], best: 
   if (faster.length === 0) return [];
   const names = listOf(faster.map(({ engine }) => labelOf(engine, rows)));
   const doubts = faster.flatMap(({ wishes = [] }) => wishes.filter(isUndecided));
-  return [`${names} did more, and may keep the limits too: ${describeDoubts(doubts)}.`];
+  return [
+    `${names} had higher throughput and may also meet the limits: ${describeDoubts(doubts)}.`,
+  ];
 }
 
-/** Says how far the first engine leads the next that is slower and promises the same. */
+/** Describes the best engine's lead over the next slower engine that offers the same guarantees. */
 function leadText(fit: readonly ChoiceRow[], { pairs }: Ordering): string[] {
   const [best, ...others] = fit.map(({ engine }) => engine);
   const known = pairs.filter((pair) => pair.faster === best && isFair(pair, fit));

@@ -1,4 +1,5 @@
-// What `choose` gives back: one answer, or one for each combination of the values that were listed.
+// The output of `choose`: a single answer, or one per combination of the listed values. Each such
+// combination is called a question (questions.ts).
 
 import type { EngineProfile } from "../../../engines/engine.ts";
 import { findMissedReads } from "../../../reports/analysis/validity.ts";
@@ -16,39 +17,38 @@ import { resultRows } from "./trials.ts";
 import { findOutcome, settingWords, type Tuning } from "./tuning.ts";
 import { challengerOf, chosenOf, profileLines, tuningAnswer } from "./tuning-text.ts";
 
-/** Its engines are installed, and its servers are among them. */
+/** A question that is ready to measure: `engines` has only installed engines, plus the servers. */
 export interface Prepared extends Question, Pick<Installed, "skipped"> {
-  /** Those of its one engine that are to be tried. */
+  /** With `--try`: the profiles to try on the question's single engine. */
   readonly profiles?: readonly EngineProfile[];
   /** Servers that are not among the engines, because a dry run does not connect to them. */
   readonly unreached?: readonly string[];
 }
 
 export interface Answered {
+  /** The question that this answers. */
   readonly asked: Prepared;
   readonly choice: Choice;
   readonly rows: readonly Row[];
-  /** Whether no engine could be measured. */
+  /** Whether every engine failed. */
   readonly isAllFailed?: boolean;
-  /** The answer of `--try`; the choice and the rows are those of its profiles. */
+  /** The outcome of `--try`. If present, `choice` and `rows` describe the profiles. */
   readonly tuning?: Tuning;
-  /** The file with the settings of that answer. */
+  /** The file in which the recommended settings were saved. */
   readonly file?: string | undefined;
 }
 
-/**
- * Whether nothing could be measured for the answer: no engine, or with `--try` not the defaults.
- */
+/** Whether the answer has no basis: every engine failed, or, with `--try`, the defaults failed. */
 export function hasFailed({ tuning, isAllFailed }: Answered): boolean {
   return tuning === undefined ? isAllFailed === true : tuning.verdict === "failed";
 }
 
-/** `value 400, clients 16`; empty for an answer alone. */
+/** Names a question by its factors: `value 400, clients 16`. Empty if it is the only question. */
 export function formatName({ factors }: Pick<Question, "factors">): string {
   return factorsText(factors);
 }
 
-/** For programs: the choice alone, or `answers` with the settings in which they differ. */
+/** Creates the JSON output: a single choice, or `answers` with the settings that vary. */
 export function createDocument(answers: readonly Answered[]): ChooseDocument {
   const toBody = (each: Answered) => (each.tuning ? createTuningDocument(each) : each.choice);
   const all = answers.map((each) => {
@@ -57,11 +57,11 @@ export function createDocument(answers: readonly Answered[]): ChooseDocument {
   const [first] = answers;
   const document: ChooseDocument =
     formatName(first!.asked) === "" ? toBody(first!) : { answers: all };
-  // A program gets the same as from `--json`, without undefined fields.
+  // Drop undefined fields, so that library callers get exactly what `--json` prints.
   return JSON.parse(JSON.stringify(document));
 }
 
-/** A report distinguishes answers by their workloads, which are named by the questions. */
+/** Builds the result's fields. Each answer becomes a workload that is named after its question. */
 export function describeResult(
   answers: readonly Answered[],
 ): Pick<ResultFacts, "title" | "config" | "skipped" | "rows" | "choices" | "answer"> {
@@ -78,7 +78,8 @@ export function describeResult(
     rows: named.flatMap(({ name, rows, asked }) => {
       const own = factors.length === 0 ? {} : { factors: asked.factors };
       return rows.map((row) => {
-        // The new name no longer says that the workload reads only records that exist.
+        // Check before renaming: only the original name implies that all reads should find a
+        // record.
         const incomparable = findMissedReads(row);
         return { ...row, benchmark: name, ...own, ...(incomparable && { incomparable }) };
       });
@@ -88,7 +89,7 @@ export function describeResult(
   };
 }
 
-/** One workload of the report for an answer, or one for each stage of `--try`. */
+/** Returns the report workloads of an answer: one normally, or one per stage with `--try`. */
 function listWorkloads({ asked, choice, rows, tuning }: Answered) {
   const name = formatName(asked);
   if (tuning === undefined) return [{ name: name || asked.workload.name, asked, choice, rows }];
@@ -122,14 +123,14 @@ function describeTunings(answers: readonly Answered[]): ResultFacts["answer"] {
     return `${formatName(each.asked)}: ${tuningAnswer(each.tuning!)}${scaled}`;
   });
   return {
-    text: `The settings of ${asked.engines[0]!.engine} for each question:`,
+    text: `Recommended settings of ${asked.engines[0]!.engine} for each configuration:`,
     about: [...about, ...compression],
     others,
     proved,
   };
 }
 
-/** The settings that `--try` has chosen, as arguments. */
+/** Returns the settings that `--try` recommends, as command-line arguments. */
 export function listSettingArgs({ asked, tuning }: Answered): string[] {
   const { engine } = asked.engines[0]!;
   return settingWords(chosenOf(tuning!).settings).flatMap((word) => [
@@ -138,7 +139,10 @@ export function listSettingArgs({ asked, tuning }: Answered): string[] {
   ]);
 }
 
-/** For programs. `settings` are those to take; `gain` is that of the best other settings. */
+/**
+ * Creates the JSON output of `--try`. `settings` holds the recommended settings, and `gain` the
+ * speed-up of the best alternative to the defaults.
+ */
 function createTuningDocument(answered: Answered): TuningDocument {
   const { asked, file } = answered;
   const tuning = answered.tuning!;

@@ -1,4 +1,5 @@
-// The choice as text: the answer, a line for each engine, and why each of the others loses.
+// Formats a choice as text: the answer, a row per engine, and the reason why each other engine was
+// not recommended.
 
 import { figuresIn } from "../../../reports/analysis/choice-metrics.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
@@ -22,11 +23,9 @@ export function choiceText(choice: Choice): string {
     ...cells,
   ]);
   const notes = [
-    `Each engine was started ${starts} times.`,
-    ...(harness === undefined ? [] : ["(null) is the harness alone."]),
-    ...(cells.flat().includes(ABSENT)
-      ? [`${ABSENT} stands for a figure that does not exist.`]
-      : []),
+    `Each engine ran ${starts} trials.`,
+    ...(harness === undefined ? [] : ["(null) is the overhead of the harness alone."]),
+    ...(cells.flat().includes(ABSENT) ? [`${ABSENT} marks a value that is not available.`] : []),
   ];
   const top = [answer.text, ...answerNotes([choice]), ""];
   const below = [...choiceReasons(choice), notes.join(" "), ...curveLines(choice)];
@@ -36,7 +35,7 @@ export function choiceText(choice: Choice): string {
   return parts.join("\n").replaceAll("\u202f", " ");
 }
 
-/** Operations per second by engine and size of the memory, of which the answer is for the first. */
+/** Formats throughput by engine and memory limit. The answer applies to the first limit. */
 function curveLines({ curve = [], rows }: Choice): string[] {
   if (curve.length === 0) return [];
   const engines = Map.groupBy(curve, ({ engine }) => engine);
@@ -49,12 +48,12 @@ function curveLines({ curve = [], rows }: Choice): string[] {
     }),
   ]);
   const note =
-    "Operations/s without compactions. The answer is for the first size; " +
-    "the others are rough, from two starts each.";
+    "Operations/s excluding compactions. The recommendation applies to the first memory " +
+    "limit; the other columns are rough estimates from two trials each.";
   return ["", ...alignCells([["Memory", ...sizes.map(formatBytes)], ...lines]), note];
 }
 
-/** The titles in rows, each of them ending in the last one. */
+/** Lays out multi-line column titles as header rows, aligned to the bottom. */
 function headOf(titles: readonly (readonly string[])[]): string[][] {
   const height = Math.max(...titles.map(({ length }) => length));
   return Array.from({ length: height }, (_, row) => {
@@ -62,11 +61,11 @@ function headOf(titles: readonly (readonly string[])[]): string[][] {
   });
 }
 
-// Several workloads: one table, and the answer for each of them
+// Several workloads: a single table, followed by the answer for each workload.
 
 const BEST = " *";
 
-/** @param choices by the name of the workload, all of the same engines */
+/** @param choices the choices by workload name; all of them must cover the same engines */
 export function choicesText(choices: Readonly<Record<string, Choice>>): string {
   const named = Object.entries(choices);
   const all = named.flatMap(([, { rows }]) => rows);
@@ -80,10 +79,10 @@ export function choicesText(choices: Readonly<Record<string, Choice>>): string {
   const answers = named.map(([workload, { answer }]) => `${workload}: ${answer.text}`);
   const failures = named.flatMap(([workload, { rows }]) =>
     rows.flatMap(({ engine, failure }) =>
-      failure === undefined ? [] : [`${engine} is left out of ${workload}: ${failure}`],
+      failure === undefined ? [] : [`${engine} is excluded from ${workload}: ${failure}`],
     ),
   );
-  const note = `${BEST.trim()} the fastest in these runs, and those equal to it`;
+  const note = `${BEST.trim()} fastest in these runs, or equivalent to the fastest`;
   const below = [...answerNotes(Object.values(choices)), ...failures];
   return [...table, note, "", ...answers, ...below, ""].join("\n").replaceAll("\u202f", " ");
 }

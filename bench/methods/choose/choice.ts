@@ -1,4 +1,5 @@
-// The document of `ringbench choose`: a row for each engine, their order, and the answer.
+// Builds the `Choice` that `ringbench choose` outputs: a row per engine, their ranking, and the
+// answer.
 
 import { spread } from "../../../reports/analysis/groups.ts";
 import { DISK_BYTES, mergeP99, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
@@ -17,7 +18,7 @@ import { steadinessOfStarts } from "./steady.ts";
 import { rateOf } from "./trial-metrics.ts";
 import type { EngineRecord, TrialSample } from "./trials.ts";
 
-/** Probability that any pair is ordered wrongly, over all looks. */
+/** The allowed probability of ordering any pair wrongly, in total over all interim analyses. */
 export const ERROR = 0.01;
 
 interface ChoiceOptions {
@@ -25,16 +26,17 @@ interface ChoiceOptions {
   readonly workload: string;
   readonly wishes?: readonly Wish[];
   readonly harness?: EngineRecord | undefined;
-  /** Part of the allowed error that this look may use. */
+  /** The fraction of the allowed error rate that this analysis may spend. */
   readonly errorShare?: number;
-  /** How much of `--seconds` one more start of all engines takes, if that is known. */
+  /** How much of `--seconds` one more round (a trial of every engine) takes, if known. */
   readonly startSeconds?: number;
 }
 
 /**
- * An engine that keeps nothing is no answer: it shows what the harness needs.
+ * Ranks the engines and checks their requirements. A non-persistent engine is never recommended; it
+ * only serves as a measure of the harness overhead.
  *
- * @param all with at least two starts of each engine that has not failed
+ * @param all the engine records, with at least two trials for each engine that has not failed
  */
 export function choiceOf(all: readonly EngineRecord[], options: ChoiceOptions): Choice {
   const { workload, wishes = [], errorShare = 1, startSeconds } = options;
@@ -59,7 +61,7 @@ export function choiceOf(all: readonly EngineRecord[], options: ChoiceOptions): 
   };
 }
 
-/** Whether more time would change nothing: all is decided, and no figure still changes. */
+/** Whether measuring longer would change nothing: all verdicts are decided and metrics steady. */
 export function isClear({ undecided, rows }: Choice): boolean {
   const isSettled = ({ steady, wishes = [] }: ChoiceRow) =>
     steady !== false &&
@@ -71,7 +73,7 @@ function isStore({ supports }: EngineRecord): boolean {
   return supports?.persistent !== false;
 }
 
-/** The rate of each start, by the names of the engines that have figures. */
+/** Returns the throughput of each trial, by engine name, for the engines with usable results. */
 export function samplesOf(
   records: readonly EngineRecord[],
   workload: string,
@@ -87,16 +89,16 @@ function rowsOf(starts: readonly TrialSample[], workload: string): Row[] {
   return starts.map(({ rows }) => rows.get(workload)!);
 }
 
-/** Why an engine has no figures for a workload; undefined if it has. */
+/** Returns the reason why an engine has no usable results for a workload, or undefined. */
 function whyNot({ starts, failure }: EngineRecord, workload: string): string | undefined {
   if (failure !== undefined) return failure;
-  if (starts.length === 0) return "it was not started";
-  if (!starts[0]!.rows.has(workload)) return "it has no scans";
+  if (starts.length === 0) return "no trial was run";
+  if (!starts[0]!.rows.has(workload)) return "the engine does not support scans";
   const rows = rowsOf(starts, workload);
   const problem = findProblem(rows, SETTLED_OPS_PER_SEC);
   if (problem === undefined) {
-    // A rate of zero has no ratio to the others.
-    return rows.every((row) => rateOf(row) > 0) ? undefined : "a start finished no operation";
+    // A rate of zero cannot be compared as a ratio.
+    return rows.every((row) => rateOf(row) > 0) ? undefined : "a trial completed no operations";
   }
   const [sample] = rows.flatMap(({ errorSamples = [] }) => errorSamples);
   return problem.kind === "errors" && sample ? `${problem.reason}: ${sample}` : problem.reason;
@@ -115,7 +117,7 @@ export function rowOf(record: EngineRecord, workload: string): ChoiceRow {
   );
   const { cpuNs, peakAnonymousBytes, peakSharedBytes, deviceBytesRead, deviceBytesWritten } = costs;
   const { userBytesWritten = 0 } = costs;
-  const { changing, isJudged } = steadinessOfStarts(starts, workload);
+  const { changing, hasEnoughData } = steadinessOfStarts(starts, workload);
   return withoutUnknown({
     ...name,
     address: address === undefined ? undefined : withoutPasswords(address),
@@ -137,7 +139,7 @@ export function rowOf(record: EngineRecord, workload: string): ChoiceRow {
     durability: rows.at(-1)!.stats.durability as string | undefined,
     reopenMs: spread(rows.map(({ reopenMs }) => reopenMs))?.median,
     compactionLeftBytes: Math.max(...rows.map((row) => row.compactionLeftBytes ?? 0)) || undefined,
-    steady: isJudged ? changing.length === 0 : undefined,
+    steady: hasEnoughData ? changing.length === 0 : undefined,
     unsteady: changing.length === 0 ? undefined : [...changing],
   });
 }

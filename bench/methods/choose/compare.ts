@@ -1,5 +1,5 @@
-// Answers one question by comparing its engines: the choice, its curve over memory limits, and its
-// growth with the data.
+// Answers one question by comparing its engines. The answer includes the throughput curve over
+// memory limits, and how resource use grows with the data.
 
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
 import { scaleText } from "../../../reports/text/choice-growth.ts";
@@ -52,7 +52,7 @@ function countEngines({ engines, unreached = [] }: Prepared): number {
   return engines.length + unreached.length;
 }
 
-/** The number of engines and servers that have no records yet. */
+/** Counts the engines and servers that still have to be loaded with records. */
 function countLoads(question: Prepared): number {
   const loaded = question.engines.filter(({ kept }) => kept?.changes !== undefined);
   return countEngines(question) - loaded.length;
@@ -88,7 +88,7 @@ export function estimateAnswerMs(question: Prepared): number {
     seconds,
   });
   const curveTrials = bounds.slice(1).length * CURVE_ROUNDS * engines.filter(isLocal).length;
-  // The harness takes one trial.
+  // Measuring the harness overhead takes one extra trial.
   return comparisonMs + (1 + curveTrials) * trialMs + estimateGrowthMs(question);
 }
 
@@ -118,7 +118,7 @@ async function inDataDir<T>({ dataParent }: Asked, use: (dir: string) => Promise
   }
 }
 
-/** Undefined after an interrupt that came too early for an answer. */
+/** Resolves to undefined if the run was interrupted before an answer was possible. */
 export async function answerByComparing(
   asked: Prepared,
   options: Options,
@@ -156,7 +156,9 @@ async function measureAnswer(
     const left = listRemaining(records);
     const isShort = left.length === 0 || left.some(({ starts }) => starts.length < 2);
     if (session.signal.aborted && isShort) {
-      session.warn("interrupted before every engine had been started twice: no answer");
+      session.warn(
+        "interrupted before every engine had completed two trials; no recommendation is possible",
+      );
       return undefined;
     }
     const harness = await measureHarness(options);
@@ -166,8 +168,8 @@ async function measureAnswer(
     const choice = choiceOf(records, { workload, wishes, harness, errorShare, startSeconds });
     const curveOptions = { workload, dataBytes, bounds: bounds.slice(1) };
     const curve = await measureCurve(run, curveOptions).catch((error: Error) => {
-      // The answer stands without it.
-      session.warn(`no curve: ${error.message}`);
+      // The answer is still valid without the curve.
+      session.warn(`cannot measure the memory curve: ${error.message}`);
       return [];
     });
     const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, asked), ...curve] };
@@ -183,7 +185,7 @@ async function measureAnswer(
   }
 }
 
-/** Rejects with UsageError for the first bound under which no engine could open. */
+/** Rejects with UsageError for the first memory limit that is too low for any engine to open. */
 export async function checkBounds(
   asked: Prepared,
   { cache, cacheBytes }: ChooseSpec,
@@ -202,11 +204,11 @@ export async function checkBounds(
   } catch (error) {
     if (scale === undefined || !(error instanceof UsageError)) throw error;
     const [all, part] = [scale.asked, scale.measured].map(({ dataBytes }) => megabytes(dataBytes));
-    throw new UsageError(`${part} of data cannot stand for ${all}, since then ${error.message}`);
+    throw new UsageError(`cannot scale ${all} of data down to ${part}: ${error.message}`);
   }
 }
 
-/** The points of the bound that the answer is for. */
+/** Returns the curve points for the first memory limit, which the answer applies to. */
 function listPoints({ rows }: Choice, { bounds, dataBytes }: Asked): CurvePoint[] {
   const { memoryBytes } = bounds[0]!;
   const limited = rows.filter(({ address }) => address === undefined);

@@ -6,11 +6,11 @@ import type { PartSettings } from "../../spec/table.ts";
 import type { ComparedWorkload, TrialSettings } from "./trials.ts";
 
 interface SharedSettings extends Pick<TrialSettings, "load" | "cold"> {
-  /** The method completes it. */
+  /** The workload settings; the calling command fills in the remaining fields. */
   readonly workload: ComparedWorkload;
 }
 
-/** Returns what a part with these settings asks of each trial. Throws UsageError. */
+/** Extracts the settings of each trial from an experiment part. Throws UsageError. */
 export function readTrialSettings(part: PartSettings): SharedSettings {
   const { workload, cold } = onlyRun(part);
   const { operations: _, warmupOperations: __, ...own } = workload;
@@ -19,7 +19,9 @@ export function readTrialSettings(part: PartSettings): SharedSettings {
   return { load, workload: own, ...(cold && { cold }) };
 }
 
-/** The settings of a workload that runs in trials, without its operations. */
+/**
+ * Returns the workload settings to record in a result, without those that define the operations.
+ */
 export function workloadConfig(workload: ComparedWorkload): Record<string, unknown> {
   const omitted = ["name", "properties", "trace", "needsScan", "conditions"];
   return Object.fromEntries(Object.entries(workload).filter(([name]) => !omitted.includes(name)));

@@ -1,30 +1,30 @@
-// Estimates how long engines take side by side, before anything is measured.
+// Estimates the duration of a side-by-side comparison of engines before anything is measured.
 
 import { formatRoughly } from "../../../reports/text/format.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
 
-/** The time that a trial has for each workload. */
+/** How long a trial warms up and measures each workload. */
 export interface TrialShape {
   readonly warmupSeconds: number;
   readonly seconds: number;
 }
 
-/** Fewer trials say too little about the spread between them. */
+/** Fewer rounds are not enough to estimate the variance between trials. */
 export const ROUNDS_MIN = 4;
 
 /** The time for a new process to start, and for its engine to open a folder. */
 const OPENING_SECONDS = 1;
 
-/** The usual speed of a load, with its compactions, on two slow cores. */
+/** Typical load speed, including compactions, on two slow cores. */
 const LOADED_PER_SEC = { records: 150_000, bytes: 60 * 2 ** 20 };
 
-/** Estimates one trial of one engine. */
+/** Estimates the duration of one trial of one engine. */
 export function estimateTrialMs({ warmupSeconds, seconds }: TrialShape, workloads = 1): number {
   return 1000 * (OPENING_SECONDS + workloads * (warmupSeconds + seconds));
 }
 
-/** Estimates the load of one engine. */
+/** Estimates the time to load the records into one engine. */
 export function estimateLoadMs({
   records,
   valueBytes,
@@ -40,7 +40,7 @@ export function countRounds(seconds: number, roundMs: number, roundsMin = ROUNDS
 
 interface ComparisonSize {
   readonly engines: number;
-  /** The number of engines that have no records yet. Default: all. */
+  /** The number of engines that still have to be loaded. Default: all. */
   readonly loads?: number;
   readonly loadMs: number;
   readonly trialMs: number;
@@ -57,8 +57,9 @@ export function estimateComparisonMs(size: ComparisonSize): number {
 }
 
 /**
- * Describes the runs of a trial for the scheduler's estimate, which knows only records and measured
- * time. Opening and warm-up therefore count as measured time, and large values as more records.
+ * Describes the runs of a trial for the scheduler's estimate, which considers only record counts
+ * and measured time. Opening and warm-up are therefore expressed as measured time, and large values
+ * as additional records.
  */
 export function toEstimatedRuns(
   runs: readonly PlannedRun[],
@@ -74,35 +75,35 @@ export function toEstimatedRuns(
 }
 
 interface RoughPlan {
-  /** The time that the user gave. */
+  /** The time budget that the user specified. */
   readonly seconds: number;
-  /** Estimate for the fewest trials of one engine. */
+  /** Estimated duration of the minimum number of trials of one engine. */
   readonly trialsMs: number;
   readonly engines: number;
-  /** Number of answers, each of which takes as long. Default: 1. */
+  /** Number of answers to measure, each of which takes the same time. Default: 1. */
   readonly answers?: number;
-  /** Whether earlier commands have left the records of all engines. Default: false. */
+  /** Whether all engines already have loaded stores from earlier commands. Default: false. */
   readonly isLoaded?: boolean;
-  /** Estimate for the loads of all answers, if there is one. */
+  /** Estimated total load time for all answers, if known. */
   readonly loadingMs?: number;
 }
 
-/** Says how long it will take, and why if that is more than the user gave. */
+/** Formats the expected duration, with an explanation if it exceeds the user's time budget. */
 export function formatRoughPlan(plan: RoughPlan): string {
   const { trialsMs, engines, answers = 1, isLoaded } = plan;
   const seconds = plan.seconds * answers;
   const neededMs = trialsMs * engines * answers;
-  const load = plan.loadingMs === undefined ? "the time" : `about ${formatTime(plan.loadingMs)}`;
-  const loading = isLoaded ? "" : `, and ${load} to load`;
+  const load = plan.loadingMs === undefined ? "time" : `about ${formatTime(plan.loadingMs)}`;
+  const loading = isLoaded ? "" : `, plus ${load} to load the data`;
   if (neededMs <= 1000 * seconds) return `about ${formatTime(1000 * seconds)}${loading}`;
-  const each = answers === 1 ? "" : `${answers} answers x `;
+  const each = answers === 1 ? "" : `${answers} configurations x `;
   const all = `${each}${engines === 1 ? "1 engine" : `${engines} engines`}`;
-  const hint = engines === 1 ? "" : "; fewer --engines are quicker";
-  const least = `${all} x ${ROUNDS_MIN} starts need about ${formatTime(neededMs)}`;
+  const hint = engines === 1 ? "" : "; select fewer --engines to save time";
+  const least = `${all} x ${ROUNDS_MIN} trials take about ${formatTime(neededMs)}`;
   return `${least}${loading}${hint}`;
 }
 
-/** Uses plain spaces, for which users search in logs. */
+/** Formats a duration with plain spaces, so that it can be searched for in logs. */
 export function formatTime(ms: number): string {
   return formatRoughly(ms).replaceAll("\u202f", " ");
 }

@@ -1,19 +1,19 @@
-// Estimates what each GiB of data adds to a metric, from two sizes. Memory and time may vary
-// between starts by more than a small store adds, so each slope has a range.
+// Estimates how much each GiB of data adds to a metric, from measurements at two data sizes. Memory
+// and time can vary between trials by more than a small store adds, so each slope has a range.
 
 import { estimateInterval } from "../../../reports/analysis/compare.ts";
 import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
 import { GIB, GROWTH_METRICS } from "../../../reports/text/choice-growth.ts";
 
-/** The metrics of the engines at one size of the data. */
+/** The metrics of the engines at one data size. */
 export interface SizedRows {
   readonly dataBytes: number;
   readonly rows: readonly ChoiceRow[];
-  /** One row for each start of each engine. */
+  /** One row per trial of each engine. */
   readonly startRows: readonly ChoiceRow[];
 }
 
-/** The slopes between two sizes; undefined if no engine was started twice at both. */
+/** Returns the slopes between two sizes; undefined if no engine has two trials at both. */
 export function estimateGrowth(smaller: SizedRows, whole: SizedRows): Growth | undefined {
   const gibs = (whole.dataBytes - smaller.dataBytes) / GIB;
   const rows = whole.rows.flatMap(({ engine }) => {
@@ -23,9 +23,10 @@ export function estimateGrowth(smaller: SizedRows, whole: SizedRows): Growth | u
       const slope = (to.value - from.value) / gibs;
       const middle = (to.middle - from.middle) / gibs;
       const margin = Math.hypot(from.margin, to.margin) / gibs;
-      // The value of all starts together may be their highest, as for memory, or their last.
+      // Widen the range to include the slope, because the aggregate value may be the maximum of the
+      // trials (as for memory) or the last one rather than their mean.
       const range = [Math.min(middle - margin, slope), Math.max(middle + margin, slope)];
-      // Nothing shrinks with more data: that is noise.
+      // These metrics cannot shrink with more data, so a negative slope is noise.
       return [{ name, slope: Math.max(0, slope), range }];
     });
     if (slopes.length === 0) return [];
@@ -37,7 +38,7 @@ export function estimateGrowth(smaller: SizedRows, whole: SizedRows): Growth | u
   return { fromDataBytes: smaller.dataBytes, toDataBytes: whole.dataBytes, rows };
 }
 
-/** The value of all starts, and the middle and half the width of its 95 % interval. */
+/** Returns the aggregate value, and the midpoint and half-width of its 95 % interval. */
 function estimateMetric(
   { rows, startRows }: SizedRows,
   engine: string,

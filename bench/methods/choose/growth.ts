@@ -1,5 +1,5 @@
-// How memory, disk and the time to open grow with the data: the same traffic on a smaller store
-// gives a second point of each.
+// Measures how memory use, disk use and opening time grow with the data. Running the same traffic
+// on a smaller store provides a second data point for each.
 
 import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
 import { stopAfter } from "../../run/scheduler.ts";
@@ -7,12 +7,12 @@ import { rowOf } from "./choice.ts";
 import { estimateGrowth, type SizedRows } from "./growth-slopes.ts";
 import { type EngineRecord, SideBySide, type SideBySideOptions } from "./trials.ts";
 
-/** The part of the records that the smaller store has. */
+/** The size of the smaller store, as a fraction of the records. */
 export const SMALLER_SHARE = 1 / 4;
-/** With less data, what a process needs by itself varies by more than the data add. */
+/** With less data, the noise in a process's baseline usage exceeds what the data adds. */
 export const GROWTH_DATA_BYTES_MIN = 128 * 2 ** 20;
 
-/** Measured trials on the smaller store. With two, Student's t makes every range useless. */
+/** Measured trials on the smaller store. With only two, the t-interval is too wide to be useful. */
 export const GROWTH_ROUNDS = 3;
 
 export function listStartRows(records: readonly EngineRecord[], workload: string): ChoiceRow[] {
@@ -21,7 +21,7 @@ export function listStartRows(records: readonly EngineRecord[], workload: string
   });
 }
 
-/** Undefined after an interrupt, and if no engine has samples at both sizes. */
+/** Resolves to undefined after an interrupt, or if no engine has samples at both sizes. */
 export async function measureGrowth(
   options: SideBySideOptions,
   full: SizedRows,
@@ -33,7 +33,7 @@ export async function measureGrowth(
     return row?.diskBytes === undefined || engine.server ? [] : [engine];
   });
   const workloads = [{ ...workload, records }];
-  const run = new SideBySide({ ...options, engines, workloads, stage: "a smaller store" });
+  const run = new SideBySide({ ...options, engines, workloads, stage: "smaller store" });
   try {
     await run.load();
     await run.runRounds(stopAfter(GROWTH_ROUNDS));

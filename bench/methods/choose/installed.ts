@@ -16,7 +16,7 @@ interface Conditions {
   readonly dataParent: string;
 }
 
-/** Leaves out built-in engines that are not installed, or cannot open with these settings. */
+/** Skips built-in engines that are not installed or do not support these settings. */
 export async function findInstalled(
   context: WarningSink,
   engines: readonly ComparedEngine[],
@@ -37,7 +37,7 @@ export async function findInstalled(
       const isKnown = engineNames().includes(each.engine);
       const isLeftOut = code === "ENGINE_UNAVAILABLE" || code === "ENGINE_UNSUPPORTED";
       if (!isKnown || !isLeftOut) throw error;
-      context.warn(`engine ${each.name} is left out: ${message}`);
+      context.warn(`skipping engine ${each.name}: ${message}`);
       skipped.push({ engine: each.name, reason: message });
     }
   }

@@ -1,4 +1,4 @@
-// Assigns kept stores (`--keep DIR`) to the engines of a choice.
+// Assigns kept stores (`--keep DIR`) to the engines that `choose` compares.
 
 import type { KeptStores } from "../../run/kept-stores.ts";
 import type { WarningSink } from "../../system/usage.ts";
@@ -10,7 +10,7 @@ interface Question {
   readonly workload: ComparedWorkload;
 }
 
-/** Gives each engine the folder of its records. */
+/** Returns the engines, each with a kept store for its records. Servers are returned unchanged. */
 export async function keptEngines(
   context: WarningSink,
   stores: KeptStores | undefined,

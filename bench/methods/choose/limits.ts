@@ -1,5 +1,5 @@
-// More data than the disk has room for: `choose` measures less, in the same ratio to the memory, or
-// refuses before anything is loaded.
+// Handles data sets that do not fit on the disk: `choose` either scales the data and the memory
+// limit down by the same ratio, or fails before anything is loaded.
 
 import os from "node:os";
 import type { Scale } from "../../../reports/model/choice.ts";
@@ -10,32 +10,36 @@ import { UsageError } from "../../system/usage.ts";
 import type { Wish } from "./requirements.ts";
 import type { ComparedWorkload } from "./trials.ts";
 
-/** Memory of an engine, and the part of it that is for its caches. */
+/** An engine's memory limit, and the portion of it that is used for caches. */
 interface MemoryBound {
   readonly memoryBytes: number;
   readonly cacheBytes: number;
 }
 
-/** The parts of a question that decide how much room it takes. */
+/** The fields of a question that determine how much disk space and memory it requires. */
 export interface Sized {
   readonly workload: ComparedWorkload;
   readonly run: { readonly cacheBytes: number };
   readonly servers: readonly unknown[];
   readonly dataBytes: number;
-  /** The answer is for the first bound; the others, from large to small, are for the curve. */
+  /** The answer applies to the first limit. The rest, in descending order, form the curve. */
   readonly bounds: readonly MemoryBound[];
   readonly wishes: readonly Wish[];
   readonly dataParent: string;
-  /** Present if the other fields are those of a smaller store than was asked for. */
+  /** Present if the question was scaled down; the other fields then describe the smaller store. */
   readonly scale?: Scale;
 }
 
-/** The data of which so many stores fit. */
+/** Returns the largest data size for which the given number of stores fit on the disk. */
 function fittingBytes({ dataParent }: Sized, stores: number): number {
   return freeDiskBytes(dataParent) / stores / DISK_COPIES;
 }
 
-/** Throws UsageError with what would fit. @param isTrial whether the stores are of `--try` */
+/**
+ * Throws UsageError, with suggestions, if the stores do not fit on the disk.
+ *
+ * @param isTrial whether the stores are for the profiles of `--try`
+ */
 export function checkDisk(asked: Sized, stores: number, isTrial = false): void {
   const { dataBytes, bounds, dataParent, scale } = asked;
   const fits = fittingBytes(asked, stores);
@@ -47,25 +51,26 @@ export function checkDisk(asked: Sized, stores: number, isTrial = false): void {
   const flag = scale === undefined ? "--data" : "--scale-to";
   const cures = [
     `${flag} ${megabytes(fits)} would fit`,
-    ...(isTrial && profiles > 0 ? [`${profiles} of the profiles would: see --profiles`] : []),
+    ...(isTrial && profiles > 0 ? [`${profiles} of the profiles would fit (see --profiles)`] : []),
     ...(scale !== undefined || whyNotScaled(asked) !== undefined
       ? []
-      : [`--scale-to ${megabytes(fits)} measures that much for all of it`]),
+      : [`--scale-to ${megabytes(fits)} would measure a scaled-down store instead`]),
     ...(bounds.length === 0 && hasControlGroups()
-      ? ["with --memory, a part of it can stand for all"]
+      ? ["with --memory, a scaled-down store can be measured instead"]
       : []),
   ];
   throw new UsageError(
-    `${flag}: ${all} ${megabytes(dataBytes * stores * DISK_COPIES)} with room for compactions, ` +
-      `and ${existingFolder(dataParent)} has ${megabytes(freeDiskBytes(dataParent))}: ` +
+    `${flag}: ${all} ${megabytes(dataBytes * stores * DISK_COPIES)} including space for ` +
+      `compactions, but ${existingFolder(dataParent)} has ` +
+      `${megabytes(freeDiskBytes(dataParent))} free: ${cures.join("; ")}` +
       cures.join("; "),
   );
 }
 
-/** The part of the free disk and of the memory that a scaled question takes. */
+/** The fraction of the free disk space and of the memory that a scaled-down question may use. */
 const ROOM_SHARE = 0.8;
 
-/** Scales a question down if the disk has no room for so many stores of it, and it can be. */
+/** Scales a question down if its stores do not fit on the disk and scaling is possible. */
 export function withinDisk<T extends Sized>(asked: T, stores: number): T {
   const { dataBytes, bounds, scale } = asked;
   const ofDisk = fittingBytes(asked, stores);
@@ -76,7 +81,7 @@ export function withinDisk<T extends Sized>(asked: T, stores: number): T {
   return fits === 0 ? asked : scaledTo(asked, fits);
 }
 
-/** The question with less data, and as much less memory and cache. Throws UsageError. */
+/** Scales the data, the memory limits and the caches down by the same ratio. Throws UsageError. */
 export function scaledTo<T extends Sized>(asked: T, dataBytes: number): T {
   const why = whyNotScaled(asked);
   if (why !== undefined) throw new UsageError(`--scale-to ${why}`);
@@ -99,9 +104,9 @@ export function scaledTo<T extends Sized>(asked: T, dataBytes: number): T {
 }
 
 function whyNotScaled({ bounds, workload, servers, wishes }: Sized): string | undefined {
-  if (bounds.length === 0) return "keeps the ratio of data to memory: add --memory";
-  if (workload.trace !== undefined) return "cannot shorten a trace: leave one of them out";
-  if (servers.length > 0) return "cannot shrink the memory of a database: leave --store out";
+  if (bounds.length === 0) return "preserves the ratio of data to memory, so it requires --memory";
+  if (workload.trace !== undefined) return "cannot shorten a trace; remove --scale-to or --trace";
+  if (servers.length > 0) return "cannot reduce the memory of an external database; remove --store";
   const sized = wishes.find(({ growsWithData }) => growsWithData);
-  return sized && `cannot judge "${sized.text}" by a smaller store: leave that out of --need`;
+  return sized && `cannot check "${sized.text}" on a smaller store; remove that limit from --need`;
 }

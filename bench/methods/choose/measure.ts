@@ -1,4 +1,4 @@
-// How long engines are measured for a choice, and when that is enough.
+// Decides how long `choose` measures the engines, and when it can stop early.
 
 import type { CurvePoint } from "../../../reports/model/choice.ts";
 import { sum } from "../../agents/merge-generators.ts";
@@ -9,10 +9,12 @@ import { type EngineRecord, listRemaining, SideBySide, type SideBySideOptions } 
 
 const WARMUP_SECONDS = { min: 0.1, max: 0.5 };
 const READING_SECONDS = { min: 0.2, max: 1.2 };
-/** The sync and the compactions after writes take their time, which more writes make small. */
+/** Write trials run longer, to amortise the sync and the compactions that follow the writes. */
 const WRITING_SECONDS = 2;
 
-/** @param seconds that one trial of one engine may take; only reads can do with less */
+/**
+ * @param seconds the time budget for one trial of one engine; only read-only trials are shortened
+ */
 export function chooseShape(isWriting: boolean, seconds: number): TrialShape {
   const part = Math.min(1, seconds / 2);
   const reading = Math.max(READING_SECONDS.min, part * READING_SECONDS.max);
@@ -23,8 +25,8 @@ export function chooseShape(isWriting: boolean, seconds: number): TrialShape {
 }
 
 /**
- * Measures what the harness needs by itself, by one trial of the engine that does nothing.
- * Undefined after an interrupt.
+ * Measures the harness overhead with one trial of the no-op engine. Resolves to undefined after an
+ * interrupt.
  */
 export async function measureHarness(
   options: SideBySideOptions,
@@ -41,8 +43,8 @@ export async function measureHarness(
 }
 
 /**
- * At half of the time the engines may be distinguishable already. This look may use a small share
- * of the allowed error, and the last one the rest.
+ * The engines may already be distinguishable halfway through. That interim analysis may spend this
+ * fraction of the allowed error rate, and the final analysis spends the rest.
  */
 const EARLY_ERROR_SHARE = 0.2;
 
@@ -51,7 +53,7 @@ export type Rounds = Pick<SideBySide, "records" | "load" | "runRounds" | "estima
 export interface MeasureOptions {
   /** Whether the engines are distinguishable, so that the measurement may end early. */
   readonly isDecided: (records: readonly EngineRecord[], errorShare: number) => boolean;
-  /** The time after loading; the fewest rounds may take longer. */
+  /** The time budget after loading. The minimum number of rounds may exceed it. */
   readonly seconds: number;
   /** Default: `ROUNDS_MIN`. */
   readonly roundsMin?: number;
@@ -59,9 +61,9 @@ export interface MeasureOptions {
 
 interface Measured {
   readonly records: readonly EngineRecord[];
-  /** The share of the allowed error that belongs to the look that ended the measurement. */
+  /** The fraction of the allowed error rate assigned to the analysis that ended the measurement. */
   readonly errorShare: number;
-  /** The mean time of a round. */
+  /** The mean duration of a round. */
   readonly startSeconds: number;
 }
 
@@ -92,8 +94,8 @@ export async function measure(
 }
 
 /**
- * Estimates a round in a benchmark with much more time. Such a benchmark first makes its trials as
- * long as `longest`, and only then makes more of them.
+ * Estimates the duration of a round in a benchmark with a much larger time budget. Such a benchmark
+ * first lengthens its trials to `longest`, and only then runs more of them.
  */
 export function estimateLongestStartSeconds(
   { records, startSeconds }: Measured,
@@ -105,7 +107,10 @@ export function estimateLongestStartSeconds(
   return startSeconds + (listRemaining(records).length * extraMs) / 1000;
 }
 
-/** Rounds per memory limit: the curve shows where the disk begins to count, and ranks nothing. */
+/**
+ * Rounds per memory limit. The curve only shows where disk I/O starts to matter; it is not used for
+ * ranking.
+ */
 export const CURVE_ROUNDS = 2;
 
 interface CurveOptions {
@@ -120,7 +125,7 @@ export async function measureCurve(
   { workload, dataBytes, bounds }: CurveOptions,
 ): Promise<CurvePoint[]> {
   const points: CurvePoint[] = [];
-  // The limits descend, since an engine that exceeds one takes no further part.
+  // The limits are in descending order, because an engine that exceeds one is dropped.
   for (const bound of bounds) {
     const { memoryBytes } = bound;
     for (const [engine, samples] of await run.runUnder(bound, CURVE_ROUNDS)) {

@@ -1,5 +1,6 @@
-// The method of `choose`: names the engine, or the settings of one, for the user's own traffic.
-// It has no journal, since each sample depends on what earlier trials have left in the stores.
+// Implements `choose`, which recommends an engine, or an engine's settings, for the user's traffic.
+// It keeps no journal and cannot be resumed, since each sample depends on the state that earlier
+// trials left in the stores.
 
 import type { ChooseDocument } from "../../../reports/model/choose.ts";
 import { scaleText } from "../../../reports/text/choice-growth.ts";
@@ -54,25 +55,25 @@ export interface ChooseOptions {
   readonly dir?: string | undefined;
   /** The folder in which loaded stores are kept for later benchmarks. */
   readonly keep?: string | undefined;
-  /** The command by which the user calls ringbench, for hints. Default: `npx ringbench`. */
+  /** The command that invokes ringbench, for use in advice. Default: `npx ringbench`. */
   readonly program?: string;
   /** Called when the spec is known to be valid, before it is checked against this machine. */
   readonly onValid?: () => Promise<void>;
-  /** May save the settings of an answer in a file, and returns its path. Default: none is saved. */
+  /** Optionally saves the recommended settings to a file and returns its path. Default: no file. */
   readonly saveSettings?: (answered: Answered) => Promise<string | undefined>;
   /** Called with each answer as soon as it is measured. */
   readonly onAnswer?: ((answered: Answered) => void) | undefined;
 }
 
 export interface ChooseDetails {
-  /** What `--json` prints; undefined without any answer. */
+  /** The output of `--json`; undefined if there is no answer. */
   readonly document: ChooseDocument | undefined;
   readonly answers: readonly Answered[];
-  /** False if no engine was left for a question, or if the benchmark ended early. */
+  /** False if a question had no usable engine, or if the benchmark ended early. */
   readonly isAllAnswered: boolean;
 }
 
-/** What all questions of a benchmark share. */
+/** The state shared by all questions of a benchmark. */
 interface Shared {
   readonly spec: ChooseSpec;
   readonly options: ChooseOptions;
@@ -141,7 +142,7 @@ export async function prepareChoose(
   };
 }
 
-/** Finds the engines and servers of each question, and drops questions for which none is left. */
+/** Finds the engines and servers of each question, and drops the questions that have none. */
 async function prepareQuestions(questions: readonly Question[], shared: Shared) {
   const { session } = shared;
   const { dataParent, bounds } = questions[0]!;
@@ -160,20 +161,20 @@ async function prepareQuestions(questions: readonly Question[], shared: Shared) 
     if (engines.length + unreached.length === 0) continue;
     prepared.push(await fitToDisk({ ...question, engines, skipped, unreached }, shared));
   }
-  // The estimate depends on which engines have their records. Later questions may reuse the same
-  // stores, and therefore take theirs when they are measured.
+  // The estimate depends on which engines are already loaded, so the first question acquires its
+  // stores now. Later questions may reuse the same stores, and acquire them only when measured.
   if (prepared[0] !== undefined) prepared[0] = await takeStores(prepared[0], shared);
   return { prepared, skipped: [...allSkipped.values()] };
 }
 
-/** Adds the profiles of `--try`, and scales down or refuses data that the disk cannot hold. */
+/** Adds the profiles for `--try`, and scales down or rejects data that does not fit on the disk. */
 async function fitToDisk(question: Prepared, { spec, options }: Shared): Promise<Prepared> {
   if (spec.try) {
     const profiles = await findProfiles(question, spec);
     checkDisk(question, 1 + profiles.length, true);
     return { ...question, profiles };
   }
-  // The size of kept stores must not depend on the free space that they leave.
+  // Kept stores are never scaled: their size must not depend on free space that they consume.
   if (options.keep !== undefined) return question;
   const { length } = question.engines.filter(isLocal);
   const fitted = withinDisk(question, length);
@@ -181,7 +182,7 @@ async function fitToDisk(question: Prepared, { spec, options }: Shared): Promise
   return fitted;
 }
 
-/** Gives the engines their kept stores. `--try` does that itself, for each profile. */
+/** Assigns kept stores to the engines. `--try` does this itself, for each profile. */
 async function takeStores(
   question: Prepared,
   { spec, session, stores }: Shared,
@@ -193,7 +194,9 @@ async function takeStores(
   return { ...question, engines };
 }
 
-/** The size to which the data was scaled for this disk, so that a repetition has the same. */
+/**
+ * Records the size that the data was scaled to on this disk, so that a rerun uses the same size.
+ */
 function deriveScale(questions: readonly Prepared[]) {
   const sizes = questions.flatMap(({ scale }) => scale?.measured.dataBytes ?? []);
   return sizes.length === 0 ? {} : { "scale-to": String(Math.min(...sizes)) };
@@ -207,7 +210,7 @@ function toTrialSettings(question: Prepared): TrialSettings {
 
 function describePlan(questions: readonly Prepared[]): PlanDescription {
   if (questions.length === 0)
-    return { estimatedMs: 0, summary: ["no engine is left to measure"], details: [] };
+    return { estimatedMs: 0, summary: ["no engines are available to measure"], details: [] };
   const isTuning = questions[0]!.profiles !== undefined;
   const estimatedMs = questions.reduce((sum, question) => {
     return sum + (isTuning ? estimateTuningMs(question) : estimateAnswerMs(question));
@@ -253,7 +256,7 @@ async function answerAll(
   return { answers };
 }
 
-/** Undefined after an interrupt that came too early for an answer. */
+/** Resolves to undefined if the run was interrupted before an answer was possible. */
 async function answerOne(
   question: Prepared,
   shared: Shared,

@@ -16,13 +16,15 @@ import type {
 
 export type Ordering = Pick<Choice, "pairs" | "equal" | "undecided" | "inconclusive" | "method">;
 
-/** How many times as fast one store is as another, which may be less than once. */
+/** The speed of one store as a multiple of another's; the ratio may be below 1. */
 export type Lead = Pick<OrderedPair, "ratio" | "ciPercent">;
 
 /**
- * @param rates positive, by engine, with at least two starts in common
+ * Compares every pair of engines.
+ *
+ * @param rates positive rates by engine, with at least two trials in common
  * @param errorRate the probability that any of the pairs is ordered wrongly
- * @param startSeconds how much of `--seconds` one more start of all engines takes, if known
+ * @param startSeconds how much of `--seconds` one more round of trials takes, if known
  */
 export function order(
   rates: ReadonlyMap<string, Samples>,
@@ -58,7 +60,7 @@ export function toLead({ ratio, interval: [low, high] }: Comparison): Lead {
   return { ratio, ciPercent: [100 * (low - 1), 100 * (high - 1)] };
 }
 
-/** The time is only an estimate, so it is rounded up to a multiple of this. */
+/** The time needed is only an estimate, so it is rounded up to a multiple of this. */
 const STEP_SECONDS = 10;
 
 export function toStartsNeeded(starts: number | undefined, startSeconds = 0): StartsNeeded {

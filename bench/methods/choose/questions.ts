@@ -1,4 +1,5 @@
-// Turns the spec of `choose` into questions: the user's traffic, and how to measure it.
+// Converts the spec of `choose` into questions. A question is one description of the user's traffic
+// together with how to measure it; a spec with lists yields one question per combination.
 
 import path from "node:path";
 import { LOGGED_VALUE_BYTES_MAX } from "../../../engines/storage/record.ts";
@@ -21,7 +22,7 @@ import { parseWishes } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
 import type { ComparedEngine, SideBySideOptions } from "./trials.ts";
 
-/** Fields that are the same for all answers, whether or not they contain commas. */
+/** Fields that apply to all questions, and are not expanded even if they contain commas. */
 const SHARED: ReadonlySet<string> = new Set([
   "engines",
   "setting",
@@ -35,14 +36,14 @@ const SHARED: ReadonlySet<string> = new Set([
   "growth",
 ]);
 
-/** What one answer is for, where there are several: the fields that differ, as they were given. */
+/** The fields that distinguish a question from the others, with their values as specified. */
 type Factors = Readonly<Record<string, string>>;
 
 export interface Question extends Asked {
   readonly factors: Factors;
 }
 
-/** Combines one value of each field with one of every other. Throws UsageError. */
+/** Returns one question per combination of the listed field values. Throws UsageError. */
 export function listQuestions(given: Spec, dataParent: string): Question[] {
   const complete = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
   return combineFlags(complete, isList).map(({ flags: spec, differing: factors }) => {
@@ -55,28 +56,30 @@ export function listQuestions(given: Spec, dataParent: string): Question[] {
   });
 }
 
-/** Throws UsageError for what `--try` cannot do. */
+/** Throws UsageError if the spec combines `--try` with options that it does not support. */
 function checkTry(spec: ChooseSpec, { engines, servers, bounds }: Asked): void {
   if (spec.try === undefined) {
-    if (spec.profiles !== undefined) throw new UsageError("--profiles are for --try: add it");
+    if (spec.profiles !== undefined) throw new UsageError("--profiles requires --try");
     return;
   }
   if (engines.length > 1)
-    throw new UsageError("--try is for one engine: name it, as --engines lsm");
-  if (servers.length > 0) throw new UsageError("--try is for an engine: leave --store out");
-  if (bounds.length > 1) throw new UsageError("--try answers for one --memory: keep one");
-  if (spec.growth === "on") throw new UsageError("--try measures one size: leave --growth out");
+    throw new UsageError("--try requires a single engine; select one, such as --engines lsm");
+  if (servers.length > 0)
+    throw new UsageError("--try is not supported for external databases; remove --store");
+  if (bounds.length > 1) throw new UsageError("--try supports only one --memory value");
+  if (spec.growth === "on")
+    throw new UsageError("--try measures only one data size; remove --growth");
 }
 
 function isList(name: string, text: string): boolean {
-  // 0,99 is one exponent.
+  // 0,99 is a single exponent with a decimal comma, not a list.
   const isExponent = name === "skew" && /^\d+,\d+$/.test(text);
   return !SHARED.has(name) && !isExponent;
 }
 
 export interface Asked extends Sized {
   readonly traffic: Traffic;
-  /** How a trace was interpreted; empty without one. */
+  /** Notes on how the trace was interpreted; empty without a trace. */
   readonly notes: readonly string[];
   /** Compressed size / original size of the values, whether it was given or is the default. */
   readonly compressionRatio: number;
@@ -84,7 +87,7 @@ export interface Asked extends Sized {
   readonly engines: readonly ComparedEngine[];
   readonly servers: readonly StoreAddressFlags[];
   readonly seconds: number;
-  /** Whether a smaller store is measured too; by default if the data are large enough to tell. */
+  /** Whether to also measure a smaller store. If undefined, it depends on the data size. */
   readonly hasGrowth: boolean | undefined;
 }
 
@@ -93,7 +96,7 @@ function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
   const part = CHOOSE_FIELDS.readSettings(
     { ...spec, store },
     { workload: { name: spec.trace === undefined ? "mix" : TRACE.name } },
-    // Engines know all that a store does.
+    // Every setting that applies to an external store also applies to engines.
     store === undefined ? "engine" : "store",
   );
   const given = (spec.cache ?? spec.cacheBytes) === undefined ? undefined : part.cache[0];
@@ -106,7 +109,10 @@ function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
   const { traffic, dataBytes, workload, notes } =
     spec.trace === undefined ? readMix(spec) : readTraceTraffic(spec, spec.trace, how.load.clients);
   if ((how.load.cores ?? 1) > 1 && Number(workload.properties.deleteproportion ?? 0) > 0) {
-    throw new UsageError("--deletes: several threads would delete the same; leave --cores out");
+    throw new UsageError(
+      "--deletes is not supported with several threads, which would " +
+        "delete the same records; remove --cores",
+    );
   }
   const { need = "none" } = spec;
   const wishes = need === "none" ? [] : parseWishes(need);
@@ -140,17 +146,17 @@ function hasGrowth({ growth, trace }: ChooseSpec): boolean | undefined {
   if (growth === undefined) return trace === undefined ? undefined : false;
   if (oneOf("--growth", growth, ["on", "off"]) === "off") return false;
   if (trace === undefined) return true;
-  throw new UsageError("--trace has one size of the data: leave --growth out");
+  throw new UsageError("a trace has a fixed data size; remove --growth or --trace");
 }
 
-/** The default without `--memory`, as that of the other commands. */
+/** The default cache size without `--memory`, the same as in the other commands. */
 const CACHE_BYTES = 32 * 2 ** 20;
 
 type AskedTraffic = Pick<Asked, "traffic" | "dataBytes" | "workload" | "notes">;
 
 const STANDARD = { key: "16", data: "256MB" };
 
-/** Defaults that depend on other fields, for the result. */
+/** Returns the defaults that depend on other fields, to be recorded in the result. */
 export function deriveDefaults(spec: ChooseSpec) {
   const { trace, like, memory } = spec;
   const isMixed = KINDS.some((kind) => spec[kind] !== undefined) || like !== undefined;
@@ -176,7 +182,7 @@ function readMix(spec: ChooseSpec): AskedTraffic {
   const dataBytes = parseBytes("--data", data, { min: 1 });
   const recordBytes = valueBytes + Number(traffic.properties.keysize);
   if (dataBytes < recordBytes) {
-    throw new UsageError(`--data ${data} is less than one record: write a unit, as 200MB`);
+    throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
   }
   const records = Math.max(1, Math.round(dataBytes / recordBytes));
   const { properties } = traffic;
@@ -185,13 +191,13 @@ function readMix(spec: ChooseSpec): AskedTraffic {
   return { traffic, dataBytes, workload, notes: [] };
 }
 
-/** The file says which operations there are, on which keys and with which sizes. */
+/** Reads the traffic from a trace file, which determines the operations, keys and sizes. */
 function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): AskedTraffic {
   const { like, scanLength, skew, key, data } = spec;
   const others = { ...readShares(spec), like, "scan-length": scanLength, skew, key, data };
   const unused = Object.entries(others).find(([, value]) => value !== undefined);
   if (unused !== undefined) {
-    throw new UsageError(`--trace has its own operations and records: leave --${unused[0]} out`);
+    throw new UsageError(`--trace defines the operations and records; remove --${unused[0]}`);
   }
   const trace = readTrace(file);
   const { kinds, notes } = trace;
@@ -220,7 +226,9 @@ function readShares(spec: ChooseSpec) {
 function parseShare(flag: string, text: string): number {
   const share = parseNumber(flag, text.trim().replace(/\s*%$/, ""), { min: 0, max: 100 });
   if (share > 0 && share < 1 && !text.includes("%")) {
-    throw new UsageError(`${flag} ${text} is less than one percent: write ${100 * share}%`);
+    throw new UsageError(
+      `${flag} ${text} would be less than one percent; did you mean ${100 * share}%?`,
+    );
   }
   return share;
 }
@@ -230,15 +238,15 @@ function parseSkew(text: string): number | "latest" {
 }
 
 /**
- * LMDB's own advice for data beyond the memory: each read of a page would otherwise bring megabytes
- * that push out others.
+ * Disables read-ahead, as LMDB recommends for data larger than memory: otherwise each page read
+ * would pull in megabytes and evict other pages.
  */
 function withoutReadAhead(engine: ComparedEngine): ComparedEngine {
   if (engine.engine !== "lmdb") return engine;
   return { ...engine, settings: { readAhead: false, ...engine.settings } };
 }
 
-/** An engine may be listed twice, which shows how well this machine can tell engines apart. */
+/** Parses `--engines`. An engine may be listed twice, to show the noise level of this machine. */
 function readEngines(spec: ChooseSpec): ComparedEngine[] {
   const names = parseList("--engines", spec.engines).map((name) =>
     name.replace(/\s+(?=\w+=)/g, " "),
@@ -259,10 +267,10 @@ export function formatTitle({ traffic, dataBytes, workload }: Asked): string {
   return `${traffic.text}, ${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
 }
 
-/** Lists for the report what the reader set. */
+/** Returns the user's settings, for display in the report. */
 export function describeConfig({ traffic, workload, run, dataBytes, bounds, wishes }: Asked) {
   const [bound] = bounds;
-  // Its rows say how the clients ask.
+  // The load model is omitted because the rows already record it.
   const { load, ...others } = run;
   const { offer: _, ...asked } = load;
   return {

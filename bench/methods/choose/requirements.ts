@@ -1,7 +1,8 @@
-// `--need "read p99 < 1 ms, memory < 500 MB"`: limits that an engine must keep to be the answer.
+// Parses and checks `--need "read p99 < 1 ms, memory < 500 MB"`: the limits that an engine must
+// meet to be recommended.
 //
-// Each start is one sample. A limit is kept if the whole interval of the samples is within it,
-// broken if nothing of it is, and else undecided.
+// Each trial is one sample. The verdict is "kept" if the entire confidence interval of the samples
+// is within the limit, "broken" if it is entirely outside, and "undecided" otherwise.
 
 import {
   countRunsNeeded,
@@ -32,37 +33,37 @@ import { toStartsNeeded } from "./ordering.ts";
 import { rateOf } from "./trial-metrics.ts";
 
 export interface Wish {
-  /** The limit as the reader wrote it. */
+  /** The limit as the user wrote it. */
   readonly text: string;
   readonly growsWithData: boolean;
   /**
-   * @param rows one for each start of an engine
-   * @param startSeconds how much of `--seconds` one more start takes, if that is known
+   * @param rows one row per trial of an engine
+   * @param startSeconds how much of `--seconds` one more round of trials takes, if known
    */
   judge(rows: readonly Row[], startSeconds?: number): JudgedWish;
 }
 
 interface LimitedMetric extends Metric {
-  /** Returns what the answer shows for all starts together, where that is no average. */
+  /** Returns the aggregate over all trials that the answer displays, if that is not an average. */
   readShown?(rows: readonly Row[]): number | undefined;
 }
 
-/** Returns the text of the first wish that cannot be read, with the names that can. */
+/** Parses a list of requirements, or returns an error message for the first invalid one. */
 export function parseWishes(text: string): readonly Wish[] | { readonly wrong: string } {
   const wishes: Wish[] = [];
-  // No metric begins with a digit: such a comma belongs to a number.
+  // No metric name starts with a digit, so a comma before a digit is part of a number.
   for (const part of text.split(/,(?!\d)/).map((each) => each.trim())) {
     const wish = parseWish(part);
     if (typeof wish === "string") {
-      const examples = 'write one as "read p99 < 1 ms" or "memory < 500 MB"';
-      return { wrong: `"${part}" is no limit: ${wish}; ${examples}` };
+      const examples = 'examples: "read p99 < 1 ms", "memory < 500 MB"';
+      return { wrong: `invalid limit "${part}": ${wish}; ${examples}` };
     }
     wishes.push(wish);
   }
   return wishes;
 }
 
-/** Returns the mistake if the text is no limit. */
+/** Parses one requirement, or returns the reason why it is invalid. */
 function parseWish(text: string): Wish | string {
   const { subject = "", limit: compared, equals, within } = parseStatement(text) ?? {};
   const isNone = equals !== undefined && /^0\s*%?$/.test(equals);
@@ -71,15 +72,15 @@ function parseWish(text: string): Wish | string {
   if (metric === undefined) {
     const names = METRICS.flatMap(({ name, computedBy }) => (computedBy ? [] : [name]));
     const known = ["operations", "read p99", "write p99", "cpu", "memory", "disk", ...names];
-    return `it names no metric; there are ${known.join(", ")} and stats.NAME`;
+    return `unknown metric; expected one of ${known.join(", ")} or stats.NAME`;
   }
   if (asked === undefined || within !== undefined)
-    return "it needs <, <=, > or >= and one value, or = 0";
+    return "expected <, <=, > or >= followed by one value, or = 0";
   const bound = asked.bound.replace(/\s+/g, "");
   const limit = parseMetricValue(bound, { name: subject, unit: metric.unit });
   if (typeof limit === "string") return limit;
-  // Nobody means 100 bytes of memory.
-  if (metric.unit === "bytes" && /\d$/.test(bound)) return "a size needs a unit";
+  // A bare number such as 100 is unlikely to mean bytes.
+  if (metric.unit === "bytes" && /\d$/.test(bound)) return "a size requires a unit";
   const isSize = [PEAK_MEMORY.name, DISK_BYTES.name, REOPEN.name].includes(metric.name);
   return {
     text,
@@ -95,7 +96,7 @@ const P99_KINDS = new Map<string, "reads" | "writes">([
   ["writep99", "writes"],
 ]);
 
-/** In `--need`, the short names stand for the columns of the answer. */
+/** Finds a metric by name. In `--need`, short names refer to the columns of the answer's table. */
 function findLimitedMetric(subject: string): LimitedMetric | undefined {
   const name = subject.toLowerCase().replace(/\s+/g, " ");
   if (OPS_PER_SEC.aliases.includes(name)) return { ...SETTLED_OPS_PER_SEC, read: rateOf };
@@ -119,20 +120,22 @@ function checkLimit(rows: readonly Row[], asked: Limit): Omit<JudgedWish, "wish"
   const { metric, sign, limit, startSeconds } = asked;
   const problem = findProblem(rows, metric);
   if (problem !== undefined) {
-    const hint = "; `disk` and `deviceWriteAmplification` are measured after them";
+    const hint =
+      "; use `disk` or `deviceWriteAmplification`, which are measured after compactions finish";
     const isBehind = problem.kind === "compactions behind";
     return { verdict: "undecided", problem: `${problem.reason}${isBehind ? hint : ""}` };
   }
   const samples = readSamples(rows, metric);
   if (samples.size < 2) return { verdict: "undecided" };
-  // As in claims, a single event breaks a limit of zero.
+  // As in claims, a single event violates a limit of zero.
   const highest = Math.max(...samples.values());
   const [low, high] = limit === 0 ? [highest, highest] : estimateInterval(samples);
-  // The answer must not say that a limit is kept beside a value that breaks it.
+  // Include the displayed value, so that a limit is never reported as met next to a value that
+  // violates it.
   const shown = metric.readShown?.(rows) ?? low;
   const ends = [Math.min(low, shown), Math.max(high, shown)] as const;
   const kept = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
-  // This field has always had the time to reopen in milliseconds, like `reopenMs`.
+  // For compatibility, `interval` gives the reopen time in milliseconds, like `reopenMs`.
   const scale = metric === REOPEN ? 1e6 : 1;
   const isNear = kept === 1 && low <= limit && limit <= high;
   return {
@@ -148,7 +151,7 @@ function countStartsNeeded(values: readonly number[], limit: number): number | u
   const ratio = geometricMean(values) / limit;
   return countRunsNeeded({
     ratio: Math.max(ratio, 1 / ratio),
-    // The limit does not vary, so the difference has half the variance of that of two engines.
+    // The limit is a constant, so the difference has half the variance of a two-engine comparison.
     deviation: Math.sqrt(sampleVariance(values.map(Math.log)).variance / 2),
     errorRate: DEFAULT_ERROR_RATE,
     runsMin: values.length + 1,

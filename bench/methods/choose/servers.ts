@@ -1,5 +1,5 @@
-// `choose --store`: other databases take part beside engines. Their records stay over all trials,
-// and are removed at the end.
+// Implements `choose --store`, which compares external databases with the engines. Their records
+// persist across all trials, and are removed at the end.
 
 import type { Durability } from "../../../engines/engine.ts";
 import { isStarted, type StartedServers } from "../../run/started-servers.ts";
@@ -23,8 +23,9 @@ interface AskedServers {
 }
 
 /**
- * Those whose servers promise this durability, each with a place of its own for the records.
- * Rejects with UsageError, and with StoreError when one cannot be reached, or not at these levels.
+ * Connects to the servers and returns those that provide the requested durability, each with its
+ * own namespace for the records. Rejects with UsageError, or with StoreError if a server is
+ * unreachable or does not support the consistency levels.
  */
 export async function reachServers(
   context: WarningSink,
@@ -49,7 +50,7 @@ export async function reachServers(
       const server = { store: { address, replicas: 0, ...levels, space }, supports };
       found.push({ name, engine, settings: {}, server });
     } else {
-      context.warn(`${place} is left out: ${reason}`);
+      context.warn(`skipping ${place}: ${reason}`);
       skipped.push({ engine, reason });
     }
   }
@@ -63,7 +64,7 @@ export async function nameServers({ servers }: AskedServers): Promise<string[]> 
   return addresses.map((address) => withoutPasswords(address));
 }
 
-/** Removes the records of databases. */
+/** Removes the benchmark's records from the external databases. */
 export async function clearServers(
   context: WarningSink & { readonly program: string },
   engines: readonly ComparedEngine[],
@@ -77,7 +78,9 @@ export async function clearServers(
       await clearSpace(store, { space, place }).finally(() => store.close());
     } catch (error) {
       const hint = clearAdvice(context, address, space);
-      context.warn(`${place} still has records: ${hint} (${(error as Error).message})`);
+      context.warn(
+        `cannot remove the records from ${place}: ${hint} (${(error as Error).message})`,
+      );
     }
   }
 }

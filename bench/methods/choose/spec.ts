@@ -1,10 +1,10 @@
-// The fields of the spec of `choose`. `choose --help` loads this file, so it imports little;
-// questions.ts reads the values.
+// Declares the fields of the `choose` spec; questions.ts parses their values. `choose --help` loads
+// this file, so it keeps its imports to a minimum.
 
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { type Field, SpecFields, type TakenSettings, WITH_CODE } from "../../spec/fields.ts";
 
-/** The settings that `choose` and `start` share: a workload and its load, without their length. */
+/** The workload and load settings that `choose` and `start` share, excluding sizes and lengths. */
 export const SIDE_BY_SIDE: TakenSettings = {
   workload: {},
   "workload.records": false,
@@ -20,37 +20,40 @@ export const SIDE_BY_SIDE: TakenSettings = {
 };
 
 const OWN_FIELDS: readonly Field[] = [
-  { flag: "--reads <share>", text: "reads of one record, as 80%" },
-  { flag: "--updates <share>", text: "writes of existing records" },
+  { flag: "--reads <share>", text: "single-record reads, such as 80%" },
+  { flag: "--updates <share>", text: "writes to existing records" },
   { flag: "--inserts <share>", text: "writes of new records" },
   { flag: "--scans <share>", text: "reads of several records in key order" },
   { flag: "--deletes <share>", text: "deletes of the oldest records" },
-  { flag: "--scan-length <n>", text: "records that a scan reads (default: 50)" },
+  { flag: "--scan-length <n>", text: "records per scan (default: 50)" },
   { flag: "--key <bytes>", text: "size of a key (default: 16)" },
   { flag: "--value <bytes>", text: "size of a value", default: "400" },
   { flag: "--skew <n>", text: "zipfian exponent (0: uniform), or latest (default: 0.99)" },
-  { flag: "--like <workload>", text: "default shares: those of workloada to workloadf" },
-  { flag: "--trace <file>", text: "your own operations instead, as CSV: operation,key,size" },
-  { flag: "--data <bytes>", text: "keys and values in the store (default: 256MB)" },
+  { flag: "--like <workload>", text: "take the default mix from workloada to workloadf" },
+  { flag: "--trace <file>", text: "replay your own operations from CSV: operation,key,size" },
+  { flag: "--data <bytes>", text: "total size of keys and values (default: 256MB)" },
   {
     flag: "--need <limit,...>",
-    text: 'what the engine must keep, as "read p99 < 1 ms, memory < 500 MB" (default: none)',
+    text: 'limits to meet, such as "read p99 < 1 ms, memory < 500 MB" (default: none)',
   },
-  { flag: "--scale-to <bytes>", text: "measure so much data, with as much less --memory" },
+  {
+    flag: "--scale-to <bytes>",
+    text: "scale the data down to this size, and --memory in proportion",
+  },
   {
     flag: "--growth <on|off>",
     text: "also measure a quarter of the data (default: on from 128MB)",
   },
   {
     flag: "--engines <name,...>",
-    text: 'which, as "lsm,lsm compress=false"',
+    text: 'engines to compare, such as "lsm,lsm compress=false"',
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
-  { flag: "--try", text: "find the best settings of one engine, among its profiles" },
-  { flag: "--profiles <name,...>", text: "only these profiles, with --try (default: all)" },
+  { flag: "--try", text: "try one engine's tuning profiles to find its best settings" },
+  { flag: "--profiles <name,...>", text: "with --try, the profiles to try (default: all)" },
   {
     flag: "--store <address>",
-    text: "another database, or redis to start one; repeatable",
+    text: "an external database, or redis to start one; repeatable",
     isRepeatable: true,
   },
   {
@@ -73,7 +76,7 @@ export const CHOOSE_FIELDS = new SpecFields("choose", OWN_FIELDS, {
   memory: { isList: true },
 });
 
-/** A spec with its defaults. It lists only the fields that `choose` reads by itself. */
+/** A spec with its defaults applied. It lists only the fields that `choose` reads directly. */
 export interface ChooseSpec {
   readonly reads?: string;
   readonly updates?: string;

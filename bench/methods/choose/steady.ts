@@ -1,10 +1,10 @@
-// Whether the figures of an engine had levelled off, or were still changing when the time was up.
+// Determines whether an engine's metrics had reached a steady state, or were still changing when
+// the time ran out.
 //
-//  - Rate and latency are judged within the starts: intervals at the same distance from the warm-up
-//    are averaged over all starts, each relative to its own mean. What is left is the course that
-//    the starts have in common.
-//  - The size on disk and the compaction debt are judged from start to start, since they outlast a
-//    process.
+//  - Throughput and latency are checked within trials: intervals at the same offset from the
+//    warm-up are averaged over all trials, each normalised to its trial's mean. The result is the
+//    trend that the trials have in common.
+//  - Size on disk and compaction debt are checked across trials, since they outlive a process.
 
 import { succeededOf } from "../../../reports/analysis/latencies.ts";
 import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
@@ -14,10 +14,10 @@ import { isEnough, isWhole, stillChanging } from "../../measure/levels.ts";
 import type { TrialSample } from "./trials.ts";
 
 interface Steadiness {
-  /** Figures whose last change of level is in the second half of the time. */
+  /** The metrics whose last level shift occurred in the second half of the measurement. */
   readonly changing: readonly string[];
-  /** Whether there were enough values to judge the rate. */
-  readonly isJudged: boolean;
+  /** Whether there were enough values to check the throughput. */
+  readonly hasEnoughData: boolean;
 }
 
 export function steadinessOfStarts(starts: readonly TrialSample[], workload: string): Steadiness {
@@ -31,15 +31,18 @@ export function steadinessOfStarts(starts: readonly TrialSample[], workload: str
     { name: "size on disk", values: rows.flatMap((row) => DISK_BYTES.read(row) ?? []) },
     { name: "compaction debt", values: rows.map(debtBytesOf) },
   ]);
-  return { changing, isJudged: isEnough(rates) };
+  return { changing, hasEnoughData: isEnough(rates) };
 }
 
-/** Bytes that were left to compact after the last operation. */
+/** Returns the bytes that still had to be compacted after the last operation. */
 function debtBytesOf({ samples = [] }: Row): number {
   return samples.at(-1)?.stats.compactionDebtBytes ?? 0;
 }
 
-/** The mean over the starts by place, relative to the mean of each; empty if a value is missing. */
+/**
+ * Averages the trials' series by index, after normalising each series to its own mean. Returns an
+ * empty list if a value is missing.
+ */
 function commonCourse(starts: readonly (readonly (number | undefined)[])[]): number[] {
   const length = Math.min(...starts.map((values) => values.length));
   const relative = starts.map((values) => {

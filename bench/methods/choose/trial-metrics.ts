@@ -1,8 +1,11 @@
-// The rate by which `choose` ranks engines and servers together.
+// The throughput metric by which `choose` ranks both engines and servers.
 
 import type { Row } from "../../../reports/model/result.ts";
 
-/** The rate with compactions. Those of a server cannot be waited for, so its plain rate counts. */
+/**
+ * Returns the throughput including the time for pending compactions. A server's compactions cannot
+ * be awaited, so its plain throughput is used.
+ */
 export function rateOf({ settled, opsPerSec }: Row): number {
   return settled?.opsPerSec ?? opsPerSec;
 }

@@ -1,15 +1,16 @@
-// Runs engines side by side on stores that last for all their trials. Each trial is one sample.
+// Runs engines side by side on stores that persist across all their trials. A trial is one process
+// of one engine, and yields one sample.
 //
-//  1. Each engine loads the records once, unless an earlier command has left them. A warm-up trial
-//     follows, which does not count: a store that was only loaded has no free pages and no dead
-//     records, and is faster or slower than it will ever be again.
-//  2. A round is one trial of each engine. All are opened anew on their folders, each after
-//     `kill -9`, and run the first workload in short time slices, then the second.
-//  3. An engine does the work that it has deferred on its own time, at the end of a trial. Each
-//     workload is charged a share of it, by its writes: a sync takes some time however little was
-//     written, which would be most of the time of a short workload.
-//  4. Two processes with the same engine and data differ for their entire life. So a trial gives
-//     one value, however many time slices it has.
+//  1. Each engine loads the records once, unless an earlier command has kept them. An uncounted
+//     warm-up trial follows, because a freshly loaded store has no free pages and no dead records,
+//     so its speed is not representative.
+//  2. A round is one trial of each engine. All engines are reopened on their folders after a `kill
+//     -9`, and run the first workload in short, interleaved time slices, then the second.
+//  3. An engine completes its deferred work at the end of a trial, and is charged for that time.
+//     The time is apportioned to the workloads by their writes, because a sync has a fixed cost
+//     that would otherwise dominate a short workload.
+//  4. Two processes with the same engine and data differ in speed for their entire lifetime, so a
+//     trial yields one value regardless of how many time slices it has.
 
 import path from "node:path";
 import type { Capabilities, Durability, EngineOptions } from "../../../engines/engine.ts";
@@ -54,32 +55,32 @@ import type { MemoryGroup } from "../../system/memory-group.ts";
 import { estimateTrialMs, type TrialShape, toEstimatedRuns } from "./estimate.ts";
 
 export interface ComparedEngine {
-  /** Unique among the engines, for people. */
+  /** A display name that is unique among the compared engines. */
   readonly name: string;
   readonly engine: string;
   readonly settings: EngineOptions["settings"];
-  /** For another database, which runs already. */
+  /** Present for an external database, which is already running. */
   readonly server?: { readonly store: PlannedStore; readonly supports: Capabilities };
-  /** Where its records are, or shall stay; the default is a folder that ends with the command. */
+  /** The kept store that holds or will hold the records. Default: a temporary folder. */
   readonly kept?: KeptStore | undefined;
 }
 
-/** Without an end of its own, since a trial gives each workload some time. */
+/** A workload without its own length, since the trial determines how long each workload runs. */
 export interface ComparedWorkload
   extends Omit<RunWorkload, "operations" | "warmupOperations" | "seconds" | "warmupSeconds"> {
-  /** Whether it reads records in their order, which some engines cannot. */
+  /** Whether the workload uses range scans, which some engines do not support. */
   readonly needsScan?: boolean;
 }
 
 export interface TrialSettings {
   readonly engines: readonly ComparedEngine[];
-  /** All run on the same records; those that insert come last. */
+  /** All workloads run on the same records; workloads that insert come last. */
   readonly workloads: readonly ComparedWorkload[];
   readonly shape: TrialShape;
   readonly load: PlannedLoad;
   readonly durability: Durability;
   readonly cacheBytes: number;
-  /** Whether each trial begins with no page of the files in memory. Default: false. */
+  /** Whether each trial starts with the files evicted from the page cache. Default: false. */
   readonly cold?: boolean;
   readonly seed: number;
   /** Limits the memory of each engine; the default is no limit. */
@@ -89,41 +90,45 @@ export interface TrialSettings {
 export interface SideBySideOptions extends TrialSettings {
   /** Folder for the data. */
   readonly dir: string;
-  /** Its signal ends all engines at once; a round that is in progress gives no samples. */
+  /** Aborting its signal stops all engines at once; the round in progress yields no samples. */
   readonly session: HostContext & { readonly signal: AbortSignal };
   readonly scheduler: Scheduler;
-  /** Precedes the labels of the progress, as in `proof: trial 2: lsm`. Default: none. */
+  /** A prefix for progress labels, as in `proof: trial 2: lsm`. Default: none. */
   readonly stage?: string;
 }
 
 /** The results of one trial of one engine. */
 export interface TrialSample {
-  /** By the name of the workload; those that the engine cannot run are missing. */
+  /** The rows by workload name. Workloads that the engine cannot run are omitted. */
   readonly rows: ReadonlyMap<string, Row>;
 }
 
 export interface EngineRecord {
   readonly engine: ComparedEngine;
+  /** One sample per completed trial. */
   readonly starts: TrialSample[];
-  /** Absent until it was loaded. */
+  /** Absent until the engine's module has been loaded. */
   supports?: Capabilities;
-  /** Why the engine takes no further part. */
+  /** The reason why the engine was dropped from the comparison. */
   failure?: string;
   group?: MemoryGroup | undefined;
-  /** Records that runs have added and removed; absent until the first are loaded. */
+  /** The records that runs have inserted and deleted; absent until the store has been loaded. */
   changes?: RecordChanges | undefined;
 }
 
-/** Engines are only comparable if they share the same moments, however large their data are. */
+/**
+ * Schedules all trials of a round together, regardless of data size, because engines are comparable
+ * only if they run during the same period.
+ */
 const TOGETHER: Demand = { group: "round", bytes: 0 };
 
 interface EngineTrial extends Trial {
   readonly record: EngineRecord;
-  /** Present once the trial has reached its end. */
+  /** Present once the trial has completed. */
   sample?: TrialSample;
 }
 
-/** What the progress shows while a trial loads its records, and afterwards. */
+/** The progress labels for the load phase of a trial and for the phase after it. */
 interface Labels {
   readonly loading: string;
   readonly running: string;
@@ -151,7 +156,7 @@ export class SideBySide {
     this.#execute = createExecutor(session, { dataParent: dir, seed, findGroup });
   }
 
-  /** Loads one engine at a time, and gives it its warm-up trial. */
+  /** Loads the engines one at a time, and runs the warm-up trial of each. */
   async load(): Promise<void> {
     const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
@@ -166,14 +171,14 @@ export class SideBySide {
     await this.#options.scheduler.run({ planRound: () => trials });
   }
 
-  /** Adds samples to the records until the rule ends it. */
+  /** Runs rounds and adds their samples to the records until the stopping rule is satisfied. */
   runRounds(rule: StoppingRule): Promise<void> {
     return this.#runRounds(this.records, rule, (record, sample) => record.starts.push(sample));
   }
 
   /**
-   * Runs rounds under another memory limit, without servers, which have none. Returns the samples
-   * of the engines that finished all these rounds, and does not add them to the records.
+   * Runs rounds under a different memory limit, skipping servers, which have no limit. Returns the
+   * samples of the engines that completed all of these rounds, without adding them to the records.
    */
   async runUnder(
     memory: { readonly memoryBytes: number; readonly cacheBytes: number },
@@ -262,7 +267,7 @@ export class SideBySide {
       }
       const { inserted, deleted } = account!;
       record.changes = { inserted, deleted };
-      // The folder also has the files that an engine does not count in its own statistics.
+      // The folder size includes files that an engine does not count in its own statistics.
       const diskBytes = record.engine.server ? undefined : sizeOf(planned.kept!.dir);
       trial.sample = toSample(rows, account!, diskBytes);
     } catch (error) {
@@ -273,13 +278,13 @@ export class SideBySide {
   #findFolder(record: EngineRecord): string {
     const { name, kept } = record.engine;
     const plain = name.replaceAll(/[^\w.-]+/g, "_");
-    // With its settings a name can be longer than that of a file.
+    // A name that includes settings can exceed the maximum length of a file name.
     const folder = plain.length > 200 ? `${this.records.indexOf(record)}` : plain;
     return kept?.dir ?? path.join(this.#options.dir, folder);
   }
 }
 
-/** The engines that have not failed. */
+/** Returns the engines that have not failed. */
 export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] {
   return records.filter(({ failure }) => failure === undefined);
 }
@@ -288,7 +293,7 @@ async function findCapabilities({ engine, server }: ComparedEngine): Promise<Cap
   return (server ?? (await loadMeasured(engine))).supports;
 }
 
-/** Plans one run for each workload that the engine supports. @param round 0 for the warm-up */
+/** Plans one run for each workload that the engine supports. Round 0 is the warm-up. */
 async function planTrialRuns(
   settings: TrialSettings,
   compared: ComparedEngine,
@@ -300,7 +305,8 @@ async function planTrialRuns(
   const isCold = settings.cold === true && supports.persistent;
   const possible = workloads.filter(({ needsScan }) => needsScan !== true || supports.scan);
   return possible.map(({ needsScan: _, ...workload }, index) => {
-    // The first of several would warm up the code for the others.
+    // The first of several workloads gets a longer warm-up, because it would otherwise bear the
+    // cost of warming up the code for the rest.
     const extraSeconds = index === 0 && possible.length > 1 ? shape.seconds : 0;
     return {
       target: server === undefined ? "engine" : "store",
@@ -329,15 +335,15 @@ async function planTrialRuns(
   });
 }
 
-/** The runs of the first round, for a dry run. The number of rounds depends on their results. */
+/** Plans the first round only, for a dry run; the number of rounds depends on the results. */
 export async function planFirstRound(settings: TrialSettings): Promise<PlannedRun[]> {
   const trials = settings.engines.map((engine) => planTrialRuns(settings, engine, 1));
   return (await Promise.all(trials)).flat();
 }
 
 /**
- * Reports a trial as one phase, or as two if it loads. Its rows are not shown: a single one means
- * little, and `start` has hundreds.
+ * Reports a trial as one progress phase, or as two if it loads records. Its rows are not shown,
+ * because a single row means little and `ringbench start` produces hundreds.
  */
 function labelPhases(
   progress: RunProgress,
@@ -373,14 +379,14 @@ function toSample(
   return { rows: new Map(complete) };
 }
 
-/** The rows of a result: those of each engine by workload, in this order, and trial. */
+/** Returns the rows for a result, ordered by engine, then by the given workloads, then by trial. */
 export function resultRows(records: readonly EngineRecord[], workloads: readonly string[]): Row[] {
   return records.flatMap(({ starts }) =>
     workloads.flatMap((name) => starts.flatMap(({ rows }) => rows.get(name) ?? [])),
   );
 }
 
-/** Adds the part of a row in what the engine did after the last of them. */
+/** Charges a row with its share of the deferred work done at the end of the trial. */
 function withPart(row: Row, { settling, writes, leftBytes }: StoreAccount): Row {
   const part = writes === 0 ? 0 : countOf(row, WRITES) / writes;
   return withSettling(row, settling && scaled(settling, part), leftBytes);

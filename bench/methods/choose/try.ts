@@ -1,4 +1,5 @@
-// `choose --try`: measures the profiles of one engine. tuning.ts has the method.
+// Implements `choose --try`, which measures the tuning profiles of one engine. The statistical
+// method is described in tuning.ts.
 
 import { declaredProfiles } from "../../../engines/declarations.ts";
 import type { EngineProfile } from "../../../engines/engine.ts";
@@ -23,7 +24,7 @@ import { PROFILES_SHARE, PROOF_ROUNDS_MAX, PROOF_ROUNDS_MIN, tune } from "./tuni
 
 const PROFILES_MAX = 8;
 
-/** The profiles that are asked for and change something. Throws UsageError if there are none. */
+/** Returns the requested profiles that change a setting. Throws UsageError if there are none. */
 export async function findProfiles(
   { engines: [base], run: { cacheBytes } }: Prepared,
   spec: ChooseSpec,
@@ -32,8 +33,8 @@ export async function findProfiles(
   const module = await loadMeasured(engine);
   const declared = declaredProfiles(module, cacheBytes);
   if (declared.length === 0 || !module.supports.persistent) {
-    const hint = `compare settings by hand, as --engines "${engine},${engine} NAME=VALUE"`;
-    throw new UsageError(`--try: engine ${engine} declares no profiles: ${hint}`);
+    const hint = `compare settings manually, such as --engines "${engine},${engine} NAME=VALUE"`;
+    throw new UsageError(`--try: engine ${engine} declares no profiles; ${hint}`);
   }
   const names = declared.map((each) => each.name);
   const asked = spec.profiles === undefined ? names : parseList("--profiles", spec.profiles);
@@ -45,14 +46,14 @@ export async function findProfiles(
     return asked.includes(profile.name) && !seen.has(changed) && seen.add(changed);
   });
   if (profiles.length === 0) {
-    throw new UsageError(`--try: ${name} has the settings of ${asked.join(", ")} already`);
+    throw new UsageError(`--try: ${name} already has the settings of ${asked.join(", ")}`);
   }
   if (profiles.length <= PROFILES_MAX) return profiles;
-  const why = `the best of ${profiles.length} profiles would be chosen by chance`;
-  throw new UsageError(`--try: ${why}: name at most ${PROFILES_MAX} with --profiles`);
+  const why = `with ${profiles.length} profiles, the winner would be determined by noise`;
+  throw new UsageError(`--try: ${why}; select at most ${PROFILES_MAX} with --profiles`);
 }
 
-/** A shorter trial measures how code and caches warm up, in which profiles hardly differ. */
+/** A shorter trial would mostly measure JIT and cache warm-up, in which profiles hardly differ. */
 const START_SECONDS_MIN = 1;
 
 export function chooseTuningShape({ traffic, seconds, profiles = [] }: Prepared): TrialShape {
@@ -63,10 +64,10 @@ export function chooseTuningShape({ traffic, seconds, profiles = [] }: Prepared)
   );
 }
 
-/** The syncs and compactions at the end of a trial that writes take about this long. */
+/** Approximate duration of the syncs and compactions at the end of a trial that writes. */
 const SETTLING_MS = 1500;
 
-/** Estimates both stages. @param settlingMs is added to each trial */
+/** Estimates the duration of both stages. `settlingMs` is added to each trial. */
 export function estimateTuningMs(
   question: Prepared,
   proofRounds = PROOF_ROUNDS_MIN,
@@ -82,7 +83,10 @@ export function estimateTuningMs(
   return profilesMs + estimateStageMs(2, 1 - PROFILES_SHARE, proofRounds);
 }
 
-/** Gives a range, since the length of a proof follows from the noise, which is not known yet. */
+/**
+ * Formats the expected duration as a range, because the length of the confirmation stage depends on
+ * the noise, which is not known yet.
+ */
 export function formatTuningPlan(questions: readonly Prepared[]): string {
   const [least, most] = [ROUNDS_MIN, PROOF_ROUNDS_MAX].map((proofRounds) => {
     const totalMs = questions.reduce((sum, question) => {
@@ -92,12 +96,12 @@ export function formatTuningPlan(questions: readonly Prepared[]): string {
     return formatTime(totalMs);
   });
   const { length } = questions[0]!.profiles!;
-  const each = questions.length === 1 ? "" : `${questions.length} answers x `;
-  const what = `${each}${length === 1 ? "1 profile" : `${length} profiles`}, and a proof`;
-  return `${what}: about ${least} with loading, up to ${most} on a noisy machine`;
+  const each = questions.length === 1 ? "" : `${questions.length} configurations x `;
+  const what = `${each}${length === 1 ? "1 profile" : `${length} profiles`} and a confirmation run`;
+  return `${what}: about ${least} including loading, up to ${most} on a noisy machine`;
 }
 
-/** Undefined after an interrupt that came too early for an answer. */
+/** Resolves to undefined if the run was interrupted before an answer was possible. */
 export async function answerByTuning(
   asked: Prepared,
   options: Omit<SideBySideOptions, "dir">,
@@ -127,7 +131,9 @@ export async function answerByTuning(
     },
   });
   if (tuning === undefined) {
-    session.warn("interrupted before every profile had been started twice: no answer");
+    session.warn(
+      "interrupted before every profile had completed two trials; no recommendation is possible",
+    );
     return undefined;
   }
   const rows = resultRows(tuning.tried.records, [workload.name]);

@@ -1,14 +1,15 @@
-// Which settings? Few candidates with reasons, and a proof.
+// Finds the best settings for an engine by screening a few curated profiles and then confirming the
+// winner. The confirmation stage is called the "proof" in the code and in the JSON output.
 //
-//  1. The defaults and each profile of the engine are measured side by side, as engines are.
-//  2. The profiles that won are combined; of two that change the same setting, the faster stays.
-//     If none won, the fastest still gets its chance, since these few starts miss much.
-//  3. The best of several looks better than it is. So the combination and the defaults are loaded
-//     anew, and only their new starts decide. The noise of step 1 says how many these must be,
-//     before the first of them is seen (Stein, "A two-sample test for a linear hypothesis whose
-//     power is independent of the variance", 1945).
+//  1. The defaults and each profile of the engine are measured side by side, like separate engines.
+//  2. The winning profiles are combined; if two change the same setting, the faster one is kept. If
+//     none won, the fastest still advances, since so few trials can miss a real gain.
+//  3. The best of several candidates looks better than it is (selection bias). The combination and
+//     the defaults are therefore loaded afresh, and only their new trials decide. The number of
+//     these trials is fixed in advance from the noise seen in step 1 (Stein, "A two-sample test for
+//     a linear hypothesis whose power is independent of the variance", 1945).
 //
-// Rates include the compactions that writes have left (trials.ts).
+// Rates include the compactions that writes have left pending (trials.ts).
 
 import type { EngineOptions, EngineProfile } from "../../../engines/engine.ts";
 import {
@@ -31,28 +32,28 @@ import type { ComparedEngine, EngineRecord } from "./trials.ts";
 
 type Settings = EngineOptions["settings"];
 
-/** Half of what `choose` allows, since no number of starts evens out the luck of a load. */
+/** Half the error rate of `choose`, since more trials cannot average out load-to-load variation. */
 const ERROR = 0.005;
-/** The proof has enough starts to find a gain of this factor, unless that takes more than these. */
+/** The proof runs enough trials to detect a speed-up of this factor, up to PROOF_ROUNDS_MAX. */
 export const FOUND_FROM = 1.15;
 export const PROOF_ROUNDS_MAX = 24;
-/** Two stores with fewer starts say little about their noise. A clear lead ends it at half. */
+/** Fewer trials cannot estimate the noise of two stores. A clear lead ends the proof halfway. */
 export const PROOF_ROUNDS_MIN = 8;
-/** The share of the proofs that shall find a true gain of `FOUND_FROM`. */
+/** Statistical power: the probability that a proof detects a true gain of `FOUND_FROM`. */
 const PROOF_POWER = 0.95;
-/** The part of the time that is for the profiles; the rest is for the proof. */
+/** The fraction of the time spent on screening the profiles; the rest is for the proof. */
 export const PROFILES_SHARE = 2 / 3;
 
 type Stage = "profiles" | "proof";
 
 export interface TuningTask extends Pick<MeasureOptions, "seconds"> {
   readonly signal: AbortSignal;
-  /** The engine with its defaults, and the settings that the user gave. */
+  /** The baseline: the engine with its defaults and any settings that the user specified. */
   readonly base: ComparedEngine;
   readonly profiles: readonly EngineProfile[];
   readonly workload: string;
   readonly wishes: readonly Wish[];
-  /** Lets `use` start these stores, and removes them afterwards. Those of a proof are new. */
+  /** Calls `use` with stores for these engines, then removes them. A proof gets fresh stores. */
   withStores<T>(
     stage: Stage,
     engines: readonly ComparedEngine[],
@@ -65,50 +66,53 @@ interface Gain extends Lead, StartsNeeded {
   readonly verdict: Verdict;
 }
 
-/** Settings that were measured beside the defaults. */
+/** A set of settings that was measured side by side with the defaults. */
 export interface Candidate extends ChoiceRow {
-  /** The profiles that it consists of; none for the defaults. */
+  /** The profiles that the candidate combines; empty for the defaults. */
   readonly profiles: readonly string[];
-  /** All that differ from the engine's defaults. */
+  /** All settings that differ from the engine's defaults. */
   readonly settings: Settings;
   readonly why: string;
   readonly gain?: Gain;
 }
 
-/** The starts of one stage. */
+/** The trials and results of one stage. */
 export interface Round {
   readonly records: readonly EngineRecord[];
   readonly choice: Choice;
-  /** The defaults first. */
+  /** The candidates, with the defaults first. */
   readonly candidates: readonly Candidate[];
-  /** Absent if fewer than two stores have figures. */
+  /** Absent if fewer than two stores have results. */
   readonly noise?: Noise;
 }
 
 export interface Noise {
   /** The standard deviation of the logarithm of a rate, without drift; 0.05 is about 5 %. */
   readonly deviation: number;
-  /** The time of a tuning that finds a gain of `FOUND_FROM` in spite of that. */
+  /** The time budget needed to detect a gain of `FOUND_FROM` at this noise level. */
   readonly secondsNeeded: number;
 }
 
 export interface Tuning {
   /**
-   * `not-proved` follows an interrupt. `failed`: the defaults have no figures; `not-compared`: no
-   * profile has any. `as-good` only says that the defaults stay; `findOutcome` says why.
+   * - `better`: the challenger is recommended.
+   * - `as-good`: the defaults are kept; `findOutcome` gives the reason.
+   * - `not-proved`: the run was interrupted.
+   * - `failed`: the defaults could not be measured.
+   * - `not-compared`: no profile could be measured.
    */
   readonly verdict: "better" | "as-good" | "not-proved" | "failed" | "not-compared";
   readonly tried: Round;
-  /** The defaults and one challenger; absent if no profile came near, or after an interrupt. */
+  /** The defaults and one challenger; absent if no profile advanced, or after an interrupt. */
   readonly proof?: Round;
 }
 
 type Entry = Pick<Candidate, "profiles" | "settings" | "why">;
 
-/** Undefined after an interrupt that came before every store had been started twice. */
+/** Resolves to undefined if interrupted before every store had completed two trials. */
 export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   const { base, profiles, seconds, signal } = task;
-  const defaults = { profiles: [], settings: base.settings, why: "what the others must beat" };
+  const defaults = { profiles: [], settings: base.settings, why: "the baseline for comparison" };
   const entries = profiles.map(({ name, why, settings }) => {
     return { profiles: [name], why, settings: { ...base.settings, ...settings } };
   });
@@ -126,7 +130,7 @@ export async function tune(task: TuningTask): Promise<Tuning | undefined> {
     return measureRound(task, "proof", [defaults, combine(chosen, task)], again);
   };
   let proof = await prove(winners);
-  // Settings that work alone may contradict each other.
+  // Settings that work on their own may conflict when combined.
   if (winners.length > 1 && proof !== undefined && !isUsable(proof.candidates[1]!)) {
     proof = await prove(winners.slice(0, 1));
   }
@@ -140,8 +144,9 @@ function countProofStarts(deviation: number, runsMin: number, runsMax: number): 
 }
 
 /**
- * The verdict, with `as-good` split in three. `no-gain`: the intervals show that no profile is
- * faster by the margin. `inconclusive`: one may be. `no-candidate`: every profile is out.
+ * The verdict, with `as-good` split into three cases. `no-gain`: the intervals show that no profile
+ * is faster by the margin. `inconclusive`: a profile may be. `no-candidate`: every profile was
+ * ruled out.
  */
 type Outcome = Exclude<Tuning["verdict"], "as-good"> | "no-gain" | "inconclusive" | "no-candidate";
 
@@ -153,8 +158,8 @@ export function findOutcome(tuning: Tuning): Outcome {
 }
 
 /**
- * Returns the gains of the candidates that are not out. A proof replaces the first measurement of
- * a single profile, but the proof of a combination says nothing about its parts.
+ * Returns the gains of the candidates that were not ruled out. A proof replaces the first
+ * measurement of a single profile, but the proof of a combination says nothing about its parts.
  */
 export function listLatestGains({ tried, proof }: Tuning): Gain[] {
   const proved = proof?.candidates.slice(1) ?? [];
@@ -173,17 +178,17 @@ function verdictOf({ candidates: [defaults, challenger] }: Round): Tuning["verdi
   return isBetter ? "better" : "as-good";
 }
 
-/** Whether it has figures, and may keep the limits of the user. */
+/** Whether the candidate has results and is not known to violate the user's limits. */
 export function isUsable({ failure, misses }: Candidate): boolean {
   return failure === undefined && misses === undefined;
 }
 
-/** Whether it is surely faster than the defaults, and by enough to count. */
+/** Whether the candidate is significantly faster than the defaults, by at least the margin. */
 export function hasWon({ gain }: Candidate): boolean {
   return gain?.verdict === "better";
 }
 
-/** The profiles that go into the proof, the fastest first (step 2). */
+/** Selects the profiles that advance to the proof, fastest first (step 2). */
 function winnersOf(
   [defaults, ...others]: readonly Candidate[],
   profiles: readonly EngineProfile[],
@@ -217,7 +222,7 @@ function combine(winners: readonly Candidate[], { base, profiles }: TuningTask):
   };
 }
 
-/** `blockBytes=16KiB`, as commands take them. */
+/** Formats settings as command-line assignments: `blockBytes=16KiB`. */
 export function settingWords(settings: Settings): string[] {
   return Object.entries(settings).map(
     ([name, value]) => `${name}=${engineSettingText(name, value)}`,
@@ -250,9 +255,9 @@ async function measureRound(
   return { ...round, noise: noiseOf(deviation, startSeconds, samples.size) };
 }
 
-/** With means as exact as this, a gain of 15 % is the best of eight in 19 of 20 trials. */
+/** At this standard error, a profile with a 15 % gain ranks first of eight 19 times out of 20. */
 const STANDARD_ERROR_MAX = 0.04;
-/** A machine that needs more is not fit for the question. */
+/** A machine that needs more trials than this is too noisy for tuning. */
 const STARTS_MAX = 1000;
 
 function noiseOf(deviation: number, startSeconds: number, stores: number): Noise {
@@ -263,13 +268,13 @@ function noiseOf(deviation: number, startSeconds: number, stores: number): Noise
   return { deviation, secondsNeeded: 60 * Math.ceil(seconds / 60) };
 }
 
-/** Whether more starts would change nothing: it is surely above or below the gain that counts. */
+/** Whether more trials would change nothing: the gain is clearly above or below the margin. */
 function isDecided({ gain, wishes = [] }: Candidate): boolean {
   const sides = new Set(gain?.ciPercent.map((percent) => percent > 100 * DEFAULT_MARGIN));
   return sides.size < 2 && wishes.every(({ verdict }) => verdict !== "undecided");
 }
 
-/** @param startSeconds how much of `--seconds` one more start of this stage takes */
+/** @param startSeconds how much of `--seconds` one more round of this stage takes */
 function roundOf(
   { workload, wishes }: TuningTask,
   entries: readonly Entry[],
@@ -301,20 +306,23 @@ function roundOf(
   return { records, choice, candidates };
 }
 
-/** Nothing may win by putting work off, or by promising less. */
+/** Disqualifies a candidate that defers work or runs at a different durability. */
 function whyUnfair(row: ChoiceRow, defaults: ChoiceRow): string | undefined {
   const { compactionLeftBytes = 0, durability } = row;
   if (compactionLeftBytes > (defaults.compactionLeftBytes ?? 0)) {
-    return `it puts work off: ${compactionLeftText(compactionLeftBytes)}`;
+    return `it defers work: ${compactionLeftText(compactionLeftBytes)}`;
   }
   if (durability === defaults.durability || defaults.failure !== undefined) return undefined;
-  return "it works at another durability than the defaults";
+  return "it runs at a different durability than the defaults";
 }
 
-/** Growth beyond that of the defaults counts from this part of their size on. */
+/** Growth beyond that of the defaults is significant above this fraction of their size. */
 const GROWN_SHARE = 1 / 4;
 
-/** A store that may take more space owes nothing until it has taken it, and is fast meanwhile. */
+/**
+ * Disqualifies a candidate whose files keep growing. A store that may use more space has no
+ * compaction debt until it has filled that space, and is misleadingly fast until then.
+ */
 function whyGrowing(record: EngineRecord, defaults: EngineRecord): string | undefined {
   const sizesOf = ({ starts }: EngineRecord) => {
     return starts.flatMap(({ rows }) => [...rows.values()].map((row) => DISK_BYTES.read(row) ?? 0));
@@ -325,5 +333,5 @@ function whyGrowing(record: EngineRecord, defaults: EngineRecord): string | unde
   const isMuch = grown(sizes) - grown(usual) > GROWN_SHARE * (usual.at(-1) ?? Number.NaN);
   if (!isRising || !isMuch) return undefined;
   const from = `from ${formatBytes(sizes[0])} to ${formatBytes(sizes.at(-1))}`;
-  return `it puts work off: its files grew in every start, ${from}; a longer --seconds can tell`;
+  return `it defers work: its files grew in every trial, ${from}; increase --seconds to decide`;
 }

@@ -1,4 +1,5 @@
-// The cells of a result: runs with equal settings. A selector of a claim names some of them.
+// Groups the rows of a result into cells: sets of runs with identical settings. The selectors of a
+// claim, such as `lsm` or `r=1`, pick a subset of the cells.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { unknownName } from "../../../workloads/nearest.ts";
@@ -7,13 +8,13 @@ import { BYTE_UNITS, parseQuantity, TIME_UNITS } from "../../system/quantity.ts"
 type Value = string | number;
 
 export interface Cell {
-  /** Settings by their names in results. */
+  /** The settings, keyed by their names in results. */
   readonly settings: ReadonlyMap<string, Value>;
-  /** Its repeats; none before anything ran. */
+  /** The rows of the cell's repeats; empty before anything has run. */
   readonly rows: readonly Row[];
 }
 
-/** Names in experiment files, and those of the same settings in results. */
+/** Maps setting names in experiment files to the names of the same settings in results. */
 const IN_RESULTS: Readonly<Record<string, string>> = {
   value: "valueBytes",
   cache: "cacheBytes",
@@ -23,7 +24,7 @@ const IN_RESULTS: Readonly<Record<string, string>> = {
   benchmark: "workload",
 };
 
-/** What a plan says of a run. */
+/** The fields of a planned run that identify its cell. */
 interface Planned {
   readonly engine: string;
   readonly as?: string;
@@ -31,7 +32,7 @@ interface Planned {
   readonly factors: Readonly<Record<string, Value>>;
 }
 
-/** @param planned runs that may have no row yet; the default is none */
+/** @param planned planned runs that may not have a row yet; empty by default */
 export function cellsOf(rows: readonly Row[], planned: readonly Planned[] = []): Cell[] {
   const cells = new Map<string, { settings: Map<string, Value>; rows: Row[] }>();
   const cellWith = (given: Readonly<Record<string, Value>>) => {
@@ -48,7 +49,7 @@ export function cellsOf(rows: readonly Row[], planned: readonly Planned[] = []):
   return [...cells.values()];
 }
 
-/** Orders cells by their settings, so that the random order of the runs changes no output. */
+/** Sorts cells by their settings, so that the random order of the runs does not affect output. */
 export function sortCells(cells: readonly Cell[]): Cell[] {
   return cells.toSorted((a, b) => {
     const [ours, theirs] = [[...a.settings].flat(), [...b.settings].flat()];
@@ -61,10 +62,10 @@ export function sortCells(cells: readonly Cell[]): Cell[] {
   });
 }
 
-/** @param isPlanned whether the plan of the row says in what it differs from others */
+/** @param isPlanned whether the row comes from a plan, whose factors list the settings that vary */
 function settingsOf(row: Row, isPlanned: boolean): Readonly<Record<string, Value>> {
   const { benchmark: workload, factors, cluster, cores, target } = row;
-  // An engine of an experiment has its settings behind its name, which factors tell apart.
+  // Experiment rows append settings to the engine name. Strip them; the factors already have them.
   const isOfExperiment = factors !== undefined || target !== undefined;
   const engine = isOfExperiment ? row.engine.split(" ")[0]! : row.engine;
   if (factors !== undefined || isPlanned) return { engine, workload, ...factors };
@@ -79,13 +80,13 @@ export interface Selector {
   readonly value: Value;
 }
 
-/** Returns the text of the mistake for a word that names nothing, or two things. */
+/** Parses a selector. Returns an error message if it matches no setting or is ambiguous. */
 export function selectorOf(word: string, cells: readonly Cell[]): Selector | string {
   const [given, text] = /^([^=]+)=(.+)$/.exec(word)?.slice(1) ?? [];
   return given === undefined ? bySetting(word, cells) : byName(given, text!, cells);
 }
 
-/** `lsm` and `workloada`: whatever has this value. */
+/** Resolves a bare value, such as `lsm` or `workloada`, to the setting that has this value. */
 function bySetting(word: string, cells: readonly Cell[]): Selector | string {
   const found = new Map<string, Value>();
   for (const { settings } of cells) {
@@ -95,14 +96,14 @@ function bySetting(word: string, cells: readonly Cell[]): Selector | string {
   if (one === undefined) {
     const words = new Set(cells.flatMap(({ settings }) => [...settings.values()].map(String)));
     return unknownName(
-      "word",
+      "selector",
       word,
       [...words].filter((each) => Number.isNaN(Number(each))),
     );
   }
   if (others.length === 0) return { name: one[0], value: one[1] };
   const all = [...found.keys()].map((name) => `${name}=${word}`);
-  return `"${word}" can be ${all.join(" or ")}: write one of them`;
+  return `"${word}" is ambiguous; use ${all.join(" or ")}`;
 }
 
 function byName(given: string, text: string, cells: readonly Cell[]): Selector | string {
@@ -114,23 +115,23 @@ function byName(given: string, text: string, cells: readonly Cell[]): Selector |
   return unknownName(`value of ${given}`, text, [...values].map(String).sort());
 }
 
-/** The name in results of a setting that differs between the cells. */
+/** Resolves a setting name in a claim to the name of a varying setting in the results. */
 export function settingOf(
   given: string,
   cells: readonly Cell[],
 ): string | { readonly wrong: string } {
   const names = [...new Set(cells.flatMap(({ settings }) => [...settings.keys()]))];
-  // The lists of `choose` have the names of its flags.
+  // Try the name as written first, because `choose` names its factors after its flags.
   const wanted = names.includes(given) ? given : (IN_RESULTS[given] ?? given);
   if (names.includes(wanted)) return wanted;
-  // Engines have settings of their own: lsm.tiered.
+  // Engine-specific settings are prefixed with the engine name: lsm.tiered.
   const [one, ...others] = names.filter((name) => name.endsWith(`.${wanted}`));
   if (one === undefined) return { wrong: unknownName("setting", given, names) };
   if (others.length === 0) return one;
-  return { wrong: `"${given}" can be ${[one, ...others].join(" or ")}: write one of them` };
+  return { wrong: `"${given}" is ambiguous; use ${[one, ...others].join(" or ")}` };
 }
 
-/** Whether a text of a claim is this value, as 1KiB is 1024, and `a_b` is `a b`. */
+/** Whether text in a claim denotes this value: 1KiB matches 1024, and `a_b` matches `a b`. */
 function isSame(value: Value, text: string): boolean {
   const plain = (word: string) => word.toLowerCase().replaceAll(" ", "_");
   if (plain(String(value)) === plain(text)) return true;
@@ -143,7 +144,7 @@ export function isIn({ settings }: Cell, selectors: readonly Selector[]): boolea
   return selectors.every(({ name, value }) => settings.get(name) === value);
 }
 
-/** Whether two cells are equal but for these settings. What only one of them has does not count. */
+/** Whether two cells are equal except for the named settings, ignoring those that only one has. */
 export function isBeside(one: Cell, other: Cell, names: ReadonlySet<string>): boolean {
   return [...one.settings].every(([name, value]) => {
     const its = other.settings.get(name);
@@ -151,12 +152,12 @@ export function isBeside(one: Cell, other: Cell, names: ReadonlySet<string>): bo
   });
 }
 
-/** Whether a setting is the engine, or one of its own: `lsm.tiered`. */
+/** Whether a setting is the engine itself or engine-specific, such as `lsm.tiered`. */
 export function isOfEngine(name: string): boolean {
   return name === "engine" || name.includes(".");
 }
 
-/** `lsm, valueBytes 1024`: settings in which cells differ, without those that the claim names. */
+/** Labels a cell with the varying settings that the claim does not name: `lsm, valueBytes 1024`. */
 export function labelOf(
   { settings }: Cell,
   named: ReadonlySet<string>,
@@ -167,7 +168,7 @@ export function labelOf(
   });
 }
 
-/** The settings of a cell whose values the other cell does not have, as text. */
+/** Formats the settings in which the first cell differs from the second. */
 export function differenceOf(one: Cell, { settings }: Cell): string {
   return textOf(one.settings, (name, value) => settings.get(name) !== value);
 }

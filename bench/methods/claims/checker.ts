@@ -1,5 +1,5 @@
-// Evaluates one check of a claim. It holds if the whole interval of the value lies in its region,
-// and fails if no part of the interval does.
+// Evaluates one check of a claim. The check holds if the value's confidence interval lies entirely
+// inside the check's region, fails if it lies entirely outside, and is undecided otherwise.
 
 import { compare, estimateInterval, type Interval } from "../../../reports/analysis/compare.ts";
 import { describeRunsNeeded } from "../../../reports/analysis/comparison-text.ts";
@@ -15,13 +15,13 @@ import type { Cell } from "./cells.ts";
 import type { Check, Region } from "./checks.ts";
 
 export interface Outcome extends ClaimCase {
-  /** How far the interval is inside the region, relative to its nearest end; negative outside. */
+  /** The interval's distance from the region's nearest bound, relative to it; negative outside. */
   readonly slack: number;
 }
 
-export const NOT_PREDICTED = "nothing was predicted for it";
+export const NOT_PREDICTED = "no prediction is available";
 
-export const NO_METRIC = "a run has no ";
+export const NO_METRIC = "a run did not record ";
 
 export function undecided(reason: string): Outcome {
   return { verdict: "undecided", reason, slack: Number.NEGATIVE_INFINITY };
@@ -29,7 +29,7 @@ export function undecided(reason: string): Outcome {
 
 interface Estimate {
   readonly measured: number;
-  /** Absent with a single run, unless that is enough. */
+  /** Absent if there is only one run, unless a single run is sufficient. */
   readonly interval?: Interval;
   readonly note?: string;
 }
@@ -56,7 +56,8 @@ export class Checker {
     const hasNegative = values.some((value) => value < 0);
     if (other === undefined && !hasNegative && isAboutZero(region))
       return this.#evaluateZero(check);
-    if (other !== undefined && hasNegative) return undecided("negative values have no ratio");
+    if (other !== undefined && hasNegative)
+      return undecided("cannot compute a ratio of negative values");
     if (other !== undefined && values.length > 2 && values.every((value) => value === 0)) {
       // Zero is any multiple of zero, so the two sides are at the bound.
       const verdict = allowed.isOpen ? "fails" : "holds";
@@ -67,12 +68,12 @@ export class Checker {
     const measured = Math.min(estimate.measured, UNBOUNDED);
     if (interval === undefined) {
       const unit = isSimulated(cell) ? "seed" : "run";
-      const reason = `one ${unit} says nothing of the noise: repeat it`;
+      const reason = `a single ${unit} cannot show the noise; add repeats`;
       return { ...undecided(reason), ...(Number.isFinite(measured) && { measured }) };
     }
     const verdict = decide(interval, region, allowed);
     const notes = [
-      ...(check.with === undefined ? [] : [`beside ${check.with}`]),
+      ...(check.with === undefined ? [] : [`compared with ${check.with}`]),
       ...(note === undefined ? [] : [note]),
       ...(verdict === "undecided" ? [this.#describeRunsNeeded(check, measured)] : []),
     ];
@@ -85,7 +86,10 @@ export class Checker {
     };
   }
 
-  /** Whether something happened is an observation. No number of runs proves that it never does. */
+  /**
+   * Evaluates `= 0` or `> 0` by direct observation instead of an interval, because no number of
+   * runs can prove that an event never happens.
+   */
   #evaluateZero({ cell, metric, region }: Check): Outcome {
     const values = readValues({ cell, metric });
     const counted = countAll(cell, metric);
@@ -113,7 +117,8 @@ export class Checker {
       const { count, total } = countAll(cell, metric)!;
       const [measured, z] = [count / total, quantileOfNormal(this.#errorRate)];
       const ofOperations = wilson(count, total, z);
-      // Operations count as samples only as long as the runs agree as independent ones would.
+      // Treat operations as independent samples only if the runs agree with each other as closely
+      // as independence predicts. Otherwise, also include the interval between runs.
       const isDispersed = runs.some((run) => {
         const [low, high] = wilson(run.count, run.total, z);
         return measured < low || measured > high;
@@ -122,8 +127,8 @@ export class Checker {
       return { measured, interval: [Math.min(...ends), Math.min(1, Math.max(...ends))], ...note };
     }
     const { median, max } = spread([...samples.values()])!;
-    // A limit on errors or lost writes applies to each run, as in the gate. Elsewhere a claim shows
-    // the median, as tables do.
+    // A limit on errors or lost writes applies to each run, as in the regression gate. Other claims
+    // use the median, as the report's tables do.
     const isLimitOfEvents = metric.count !== undefined && !Number.isFinite(region.low);
     const measured = isLimitOfEvents ? max : median;
     if (hasOneSeed(cell)) return { measured, interval: [measured, measured], ...note };
@@ -143,12 +148,13 @@ export class Checker {
     const noise = this.#poolNoise(metric, [cell, other!.cell]);
     const { ratio, interval, runs } = compare(left, right, { errorRate: this.#errorRate, noise });
     if (runs > 1) return { measured: ratio, interval };
-    // Two entries draw different random numbers, but two metrics of one run have the same.
+    // Two cells use different random numbers, so their ratio is noisy even in simulation. Two
+    // metrics of the same simulated run have an exact ratio.
     if (other!.cell !== cell || !hasOneSeed(cell)) return { measured: ratio };
     return { measured: ratio, interval: [ratio, ratio], note: "with this seed" };
   }
 
-  /** Plans a comparison with the end of the region that is nearest to the measured value. */
+  /** Estimates the runs needed to separate the measured value from the region's nearest bound. */
   #describeRunsNeeded({ cell, metric, other, region }: Check, measured: number): string {
     const { low, high } = region;
     const bound = Math.abs(measured - low) < Math.abs(measured - high) ? low : high;
@@ -168,7 +174,8 @@ export class Checker {
       const usable = cells.filter((cell) => findObstacle(cell, metric) === undefined);
       return poolNoise(usable.map(({ rows }) => readSamples(rows, metric)));
     };
-    // Chance is larger in some settings of a computation than in others, and absent in a few.
+    // The variance of a computed metric depends on its settings and can be zero, so pool only the
+    // compared cells.
     if (metric.computedBy !== undefined) return pool(compared);
     const noise = this.#noises.get(metric.name) ?? pool(this.#cells);
     this.#noises.set(metric.name, noise);
@@ -176,16 +183,16 @@ export class Checker {
   }
 }
 
-/** Returns why the runs of a cell say nothing about a metric. */
+/** Returns the reason why a cell's runs cannot be used for a metric, or undefined. */
 function findObstacle({ rows }: Cell, metric: Metric): string | undefined {
-  if (rows.length === 0) return "it has not run";
+  if (rows.length === 0) return "not run yet";
   const problem = findProblem(rows, metric);
   if (problem !== undefined) return problem.reason;
   const isMissing = rows.some((row) => !Number.isFinite(metric.read(row)));
   return isMissing ? `${NO_METRIC}${metric.name}` : undefined;
 }
 
-/** Logarithms leave errors of this size, by which a ratio that equals its bound would miss it. */
+/** Tolerance for rounding errors from logarithms, so that a ratio can equal its bound. */
 const ROUNDING = 1e-12;
 
 function decide([low, high]: Interval, region: Region, allowed: Region): ClaimVerdict {
@@ -234,7 +241,7 @@ function isSimulated({ rows }: Cell): boolean {
   return rows[0]!.target === "sim";
 }
 
-/** A run in virtual time gives the same values whenever its seed is the same. */
+/** Whether the cell is a single simulated run, whose values are fully determined by its seed. */
 function hasOneSeed(cell: Cell): boolean {
   return cell.rows.length === 1 && isSimulated(cell);
 }

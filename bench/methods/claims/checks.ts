@@ -1,7 +1,7 @@
-// What has to be compared to judge a claim.
+// Expands a claim into the checks that are needed to evaluate it.
 //
-// What neither side names is compared for each setting. A claim of a trend or of an order is one of
-// several checks: all of them must hold.
+// A claim has one case for each combination of the settings that neither side names. A claim about
+// a trend or an extreme has several checks per case, all of which must hold.
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import type { Metric } from "../../../reports/analysis/metrics.ts";
@@ -16,23 +16,23 @@ export interface Region {
   readonly isOpen: boolean;
 }
 
-/** A metric of a cell, or its ratio to that of another one. */
+/** A test of a cell's metric, or of its ratio to the metric of another cell. */
 export interface Check {
   readonly cell: Cell;
   readonly metric: Metric;
   readonly other?: { readonly cell: Cell; readonly metric: Metric };
-  /** Where it is if the claim holds. */
+  /** The range that the value must be in for the claim to hold. */
   readonly region: Region;
-  /** Where it may be unless the claim fails; the default is `region`. */
+  /** The range outside of which the claim fails; the default is `region`. */
   readonly allowed?: Region;
-  /** Names the other side where a claim has several. */
+  /** Names the other cell, if the claim is compared against several. */
   readonly with?: string;
 }
 
 export interface Case {
-  /** Settings that the claim does not name, for people; "" if there are none. */
+  /** A label with the settings that the claim does not name; "" if there are none. */
   readonly setting: string;
-  /** None if nothing was measured beside it. */
+  /** Empty if there is no cell to compare with. */
   readonly checks: readonly Check[];
 }
 
@@ -71,7 +71,9 @@ export function listCases({ selectors, metric, test }: Claim, cells: readonly Ce
   }));
 }
 
-/** The last is below the first, and no step rises by more than the margin. */
+/**
+ * Checks that the last value is below the first, and that no step rises by more than the margin.
+ */
 function listFallingChecks(line: readonly Cell[], metric: Metric): Check[] {
   const ratio = (cell: Cell, before: Cell) => {
     return { cell, metric, other: { cell: before, metric } };
@@ -124,8 +126,8 @@ function listChecks(
 }
 
 /**
- * Those that differ from a cell only in these settings. Entries with names may differ only in what
- * the engine has of its own: that counts as part of the name.
+ * Returns the cells that differ from `cell` only in the named settings. When engines are compared,
+ * engine-specific settings count as part of the engine's name, so they may differ too.
  */
 function findPartners(cell: Cell, others: readonly Cell[], names: ReadonlySet<string>): Cell[] {
   const engineOf = ({ settings }: Cell) => settings.get("engine");
@@ -138,7 +140,7 @@ function findPartners(cell: Cell, others: readonly Cell[], names: ReadonlySet<st
   });
 }
 
-/** NaN where no run has a prediction. */
+/** Returns the mean predicted value over the cell's runs; NaN if a run has no prediction. */
 function predictMean({ rows }: Cell, { predict }: Metric): number {
   const values = rows.map((row) => predict?.(row) ?? Number.NaN);
   return values.reduce((sum, value) => sum + value, 0) / values.length;

@@ -1,11 +1,11 @@
-// Reads a claim against the settings that an experiment has:
+// Parses a claim and resolves it against the settings of an experiment:
 //
 //   claim    = { selector } metric test
 //   selector = NAME "=" VALUE | ENGINE | BENCHMARK
 //   bound    = NUMBER [ UNIT ] | [ NUMBER "x" ] { selector } [ metric ] | "predicted"
 //
-// The metric stands last, since `memory` is an engine and a metric. The right side differs from the
-// left only in what it names.
+// statement.ts defines `test`. The metric comes last because `memory` is both an engine and a
+// metric. The right-hand side inherits every setting that it does not name from the left.
 
 import { computationOf } from "../../../reports/analysis/computed.ts";
 import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics.ts";
@@ -14,7 +14,7 @@ import { type Cell, isIn, type Selector, selectorOf, settingOf } from "./cells.t
 import { parseStatement, type Statement } from "./statement.ts";
 import { parseMetricValue } from "./values.ts";
 
-/** What a metric is compared with. */
+/** The value that a metric is compared with. */
 export type Bound =
   | { readonly kind: "number"; readonly value: number }
   | { readonly kind: "predicted" }
@@ -25,19 +25,19 @@ export type Bound =
       readonly metric: Metric;
     };
 
-/** `percent` is a part of the bound, and `absolute` has the unit of the metric. */
+/** A `percent` value is a fraction of the bound; an `absolute` one is in the metric's unit. */
 export interface Tolerance {
   readonly kind: "percent" | "absolute";
   readonly value: number;
 }
 
-/** How a metric changes along a setting. */
+/** A test that a metric rises or falls as a setting increases. */
 interface Trend {
   readonly kind: "rises" | "falls";
   readonly along: string;
 }
 
-/** Which of the values of a setting has the most, or the least. */
+/** A test that the selected value of a setting has the highest or lowest metric of all values. */
 export interface Extreme {
   readonly kind: "highest" | "lowest";
   readonly over: string;
@@ -53,36 +53,37 @@ export interface Claim {
   readonly selectors: readonly Selector[];
   readonly metric: Metric;
   readonly test: Test;
-  /** Says how a doubtful text was read. */
+  /** Explains how an ambiguous claim was interpreted. */
   readonly warning?: string;
 }
 
-/** The text is one line that says what is wrong with a claim. */
+/** An invalid claim. The message is a single line. */
 export class ClaimError extends Error {}
 
 const EXAMPLES =
-  "write one as `lsm opsPerSec > 1.5x lmdb`, `p99 < 5 ms` or `opsPerSec falls with value`";
+  "examples: `lsm opsPerSec > 1.5x lmdb`, `p99 < 5 ms`, `opsPerSec falls with value`";
 
-/** Throws ClaimError for a claim that names what the cells have not. */
+/** Throws ClaimError if the claim is malformed or refers to something that no cell has. */
 export function parseClaim(text: string, cells: readonly Cell[]): Claim {
   const statement = parseStatement(text);
-  if (statement === undefined) throw new ClaimError(`${quoted(text)} is no claim: ${EXAMPLES}`);
+  if (statement === undefined) throw new ClaimError(`invalid claim ${quoted(text)}; ${EXAMPLES}`);
   const { subject, ...test } = statement;
   if (Object.keys(test).length === 0) {
-    throw new ClaimError(`${quoted(subject)} has no comparison: ${EXAMPLES}`);
+    throw new ClaimError(`${quoted(subject)} has no comparison; ${EXAMPLES}`);
   }
   const words = subject.split(/\s+/);
   const metric = parseMetric(words.pop()!);
   const selectors = words.map((word) => selected(word, cells));
   const chosen = cells.filter((cell) => isIn(cell, selectors));
-  if (chosen.length === 0) throw new ClaimError(`no run has ${words.join(" and ")} together`);
+  if (chosen.length === 0)
+    throw new ClaimError(`no run matches the combination of ${words.join(" and ")}`);
   for (const cell of chosen) checkHasMetric(cell, metric);
   const parsed = parseTest(statement, metric, cells, selectors);
   if (parsed.kind !== "below" || !parsed.isStrict || !isZero(parsed.bound)) {
     return { selectors, metric, test: parsed };
   }
   // Earlier releases had no other way to claim that something never happens.
-  const warning = "nothing is below 0, so this is read as `= 0`";
+  const warning = "the value cannot be below 0, so the claim is interpreted as `= 0`";
   return { selectors, metric, test: { ...parsed, isStrict: false }, warning };
 }
 
@@ -98,21 +99,25 @@ function parseMetric(name: string): Metric {
       "metric",
       name,
       METRICS.map((each) => each.name),
-    )}; the metric is the last word before the comparison`,
+    )}; the metric must be the last word before the comparison`,
   );
 }
 
-/** Throws for a metric that no run of the cell can have. */
+/** Throws ClaimError if the cell's runs cannot produce the metric. */
 function checkHasMetric({ settings }: Cell, { name, computedBy }: Metric): void {
   const workload = settings.get("workload");
   const computation = computationOf(settings.get("engine"), workload);
   if (computation === undefined) {
     if (computedBy === undefined) return;
-    throw new ClaimError(`${workload} has no ${name}: it is a metric of ${computedBy}`);
+    throw new ClaimError(
+      `${workload} does not produce ${name}, which is a metric of ${computedBy}`,
+    );
   }
   if (computedBy === workload) return;
   const known = Object.keys(computation.figures).join(", ");
-  throw new ClaimError(`${workload} measures nothing, and has no ${name}, but ${known}`);
+  throw new ClaimError(
+    `${workload} is a computation and does not produce ${name}; its metrics are ${known}`,
+  );
 }
 
 function selected(word: string, cells: readonly Cell[]): Selector {
@@ -139,17 +144,19 @@ function parseTest(
     if (values.size > 1 && [...values].every((value) => Number.isFinite(Number(value)))) {
       return { kind: trend.direction, along: setting };
     }
-    throw new ClaimError(`${trend.setting} has no two numbers here, so nothing can go with it`);
+    throw new ClaimError(`a trend requires at least two numeric values of ${trend.setting}`);
   }
   if (extreme !== undefined) {
     const setting = findSetting(extreme.setting);
     if (selectors.some(({ name }) => name === setting))
       return { kind: extreme.which, over: setting };
-    throw new ClaimError(`say which ${extreme.setting} is the ${extreme.which}, before the metric`);
+    throw new ClaimError(
+      `specify before the metric which ${extreme.setting} is claimed to be the ${extreme.which}`,
+    );
   }
   if (equals !== undefined) return parseEquality(equals, metric);
   if (limit !== undefined && within !== undefined) {
-    throw new ClaimError("a claim has one test: make two of it");
+    throw new ClaimError("a claim can have only one test; split it into two claims");
   }
   if (limit !== undefined) {
     const kind = limit.sign === "<" ? "below" : "above";
@@ -161,12 +168,12 @@ function parseTest(
     if (bound.kind !== "cells" || tolerance.kind === "percent") {
       return { kind: "within", bound, tolerance };
     }
-    throw new ClaimError(`runs are compared by ratio: write \`within N %\` of ${within.of}`);
+    throw new ClaimError(`runs are compared by ratio; use \`within N %\` of ${within.of}`);
   }
-  throw new ClaimError(`${quoted(subject)} has a tolerance, but no value after "of": ${EXAMPLES}`);
+  throw new ClaimError(`${quoted(subject)} has a tolerance but no "of" value; ${EXAMPLES}`);
 }
 
-/** The units of what can be counted, and so can be exactly zero. */
+/** The units of countable quantities, which can be exactly zero. */
 const COUNTED_UNITS: readonly Metric["unit"][] = ["count", "share", "bytes"];
 
 function parseEquality(text: string, metric: Metric): Comparing {
@@ -174,9 +181,9 @@ function parseEquality(text: string, metric: Metric): Comparing {
     const bound = { kind: "number", value: 0 } as const;
     return { kind: "within", bound, tolerance: { kind: "absolute", value: 0 } };
   }
-  const fix = `write \`${metric.name} within 5 % of ${text}\``;
+  const fix = `use \`${metric.name} within 5 % of ${text}\``;
   throw new ClaimError(
-    `measurements cannot show that values are equal, except to 0 for a count: ${fix}`,
+    `measurements cannot establish equality, except \`= 0\` for a count; ${fix}`,
   );
 }
 
@@ -184,13 +191,13 @@ function parseBound(text: string, metric: Metric, cells: readonly Cell[]): Bound
   if (text.toLowerCase() === "predicted") {
     if (metric.predict !== undefined) return { kind: "predicted" };
     const known = METRICS.flatMap(({ name, predict }) => (predict ? [name] : [])).join(", ");
-    throw new ClaimError(`nothing predicts ${metric.name}: only ${known} have a model`);
+    throw new ClaimError(`${metric.name} has no prediction model; only ${known} can be predicted`);
   }
   const [, times, rest] = /^([\d._]+)\s*x\s+(.+)$/i.exec(text) ?? [];
   const value = times === undefined ? parseNumber(text, metric) : undefined;
   if (value !== undefined) return { kind: "number", value };
   const words = (rest ?? text).split(/\s+/);
-  // The engine `memory` is meant more often than the metric.
+  // Selectors take precedence, because `memory` more often means the engine than the metric.
   const last = typeof selectorOf(words.at(-1)!, cells) === "string" && findMetric(words.at(-1)!);
   if (last) words.pop();
   const other = last || metric;
@@ -206,7 +213,9 @@ function parseNumber(text: string, metric: Metric): number | undefined {
   if (!/^[\d.]/.test(text)) return undefined;
   const value = parseMetricValue(text, metric);
   if (typeof value === "number") return value;
-  const hint = value.includes("is no value of") ? "; a ratio has an x, as 1.5x" : "";
+  const hint = value.includes("is not a valid value")
+    ? "; for a ratio, append x, such as 1.5x"
+    : "";
   throw new ClaimError(`${value}${hint}`);
 }
 
@@ -217,5 +226,7 @@ function parseTolerance(text: string, metric: Metric): Tolerance {
   if (points === undefined)
     return { kind: "absolute", value: parseNumber(text, metric) ?? Number.NaN };
   if (metric.unit === "share") return { kind: "absolute", value: Number(points) / 100 };
-  throw new ClaimError(`points are for shares, and ${metric.name} is none: write ${points} %`);
+  throw new ClaimError(
+    `points apply only to percentages, and ${metric.name} is not one; use ${points} %`,
+  );
 }

@@ -1,5 +1,5 @@
-// Evaluates claims by rows alone, without an experiment: those that a result has stored, and those
-// that follow from a result that is repeated.
+// Evaluates claims from rows alone, without an experiment: the claims stored in a result, and the
+// claims derived from a result that is being reproduced.
 
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
 import type { Agreement } from "../../../reports/model/agreement.ts";
@@ -10,7 +10,7 @@ import { ClaimError, parseClaim } from "./claim.ts";
 import { type GivenClaim, judgeClaims } from "./judge.ts";
 import { claimAgreement, deriveClaims, findAgreement } from "./repeated.ts";
 
-/** Checks whether rows show what an earlier result has shown. */
+/** Checks whether the rows of a rerun reproduce the findings of the original result. */
 export function judgeAgain(
   original: Result,
   again: readonly Row[],
@@ -27,8 +27,8 @@ export function judgeAgain(
 const OF_A_RESULT = "the result of ";
 
 /**
- * Returns the result with the verdicts of the current method, for display. A claim whose verdict
- * changes says so, and so does one that the rows alone cannot decide anew.
+ * Re-evaluates a result's claims with the current statistical method, for display. A claim gets a
+ * warning if its verdict changes, or if it cannot be re-evaluated from the rows alone.
  */
 export function updateClaims(result: Result): Result {
   const { claims: stored = [], rows } = result;
@@ -38,11 +38,11 @@ export function updateClaims(result: Result): Result {
     const current = again[i]?.isNarrower ? undefined : again[i]?.outcome;
     if (current === undefined) {
       if (claim.verdict === "undecided") return claim;
-      return { ...claim, warning: "this is the verdict of an earlier, less strict method" };
+      return { ...claim, warning: "this verdict comes from an earlier, less strict method" };
     }
     const { measured, interval, reason, cases, ...given } = claim;
     if (current.verdict === claim.verdict) return { ...given, ...current };
-    const change = `the earlier method that is stored in the result said "${claim.verdict}"`;
+    const change = `the stored verdict, from an earlier method, was "${claim.verdict}"`;
     return {
       ...given,
       ...current,
@@ -54,13 +54,16 @@ export function updateClaims(result: Result): Result {
 
 interface Evaluated<T> {
   readonly outcome: T;
-  /** Whether it shared its error rate with a claim that is missing now, which narrows it. */
+  /**
+   * Whether the interval is narrower than the original, because a claim that shared the error rate
+   * can no longer be evaluated.
+   */
   readonly isNarrower: boolean;
 }
 
 /**
- * Evaluates the claims of a result once more. Returns undefined for those that only its plan can
- * evaluate, since they name an entry that the rows do not.
+ * Re-evaluates the claims stored in a result. Returns undefined for a claim that requires the plan
+ * because it names an entry that does not appear in the rows.
  */
 export function judgeStored<T>(
   stored: readonly JudgedClaim[],
@@ -84,14 +87,14 @@ export function judgeStored<T>(
   return stored.map((each) => evaluated.get(each));
 }
 
-/** @param whyNot why a claim cannot be judged, which leaves it undecided */
+/** @param whyNot returns the reason why a claim cannot be evaluated; such a claim is undecided */
 export function judgeAll(
   given: readonly GivenClaim[],
   cells: readonly Cell[],
   whyNot: (claim: string) => string | undefined,
 ): JudgedClaim[] {
   const reasons = given.map(({ claim }) => whyNot(claim));
-  // In one call, since they share the error.
+  // Evaluate all claims in one call, since they share the error rate.
   const judged = judgeClaims(
     given.filter((_, i) => reasons[i] === undefined),
     cells,
@@ -103,7 +106,7 @@ export function judgeAll(
   });
 }
 
-/** What is wrong with a claim; undefined for one that fits the cells. */
+/** Returns the reason why a claim is invalid for these cells, or undefined if it is valid. */
 export function mistakeIn(claim: string, cells: readonly Cell[]): string | undefined {
   try {
     parseClaim(claim, cells);

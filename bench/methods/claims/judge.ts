@@ -1,8 +1,9 @@
 // Evaluates the claims of an experiment.
 //
-//  1. A claim has one case for each setting that it does not name, and must hold in all of them.
-//  2. All checks of all claims share the error rate (Bonferroni).
-//  3. The case that is farthest from holding gives the claim its verdict and its values.
+//  1. A claim has one case for each combination of the settings that it does not name, and must
+//     hold in all of them.
+//  2. All checks of all claims share the error rate (Bonferroni correction).
+//  3. The case that is farthest from holding determines the claim's verdict and values.
 
 import {
   countRunsNeeded,
@@ -17,10 +18,10 @@ import { Checker, NOT_PREDICTED, type Outcome, undecided } from "./checker.ts";
 import { type Case, listCases } from "./checks.ts";
 import { type Claim, parseClaim } from "./claim.ts";
 
-/** A claim as it stands in an experiment. */
+/** A claim as written in an experiment. */
 export type GivenClaim = Pick<JudgedClaim, "claim" | "published" | "source" | "holds">;
 
-/** Throws ClaimError for a claim that does not fit the cells. */
+/** Evaluates the claims. Throws ClaimError if a claim is invalid for these cells. */
 export function judgeClaims(given: readonly GivenClaim[], all: readonly Cell[]): JudgedClaim[] {
   const cells = sortCells(all);
   const claims = given.map(({ claim }) => parseClaim(claim, cells));
@@ -47,10 +48,11 @@ export function countChecks(cases: readonly (readonly Case[])[]): number {
   return Math.max(1, count);
 }
 
-export const NO_PARTNER = "no run differs only in the settings that it names: name all that differ";
+export const NO_PARTNER =
+  "no run differs only in the settings that the claim names; name every setting that differs";
 
 /**
- * Returns why no outcome of the planned runs can decide a claim; undefined if some may.
+ * Returns the reason why the planned runs can never decide a claim; undefined if they might.
  *
  * @param hasOneSeed whether all runs are in virtual time, without repeats
  */
@@ -61,16 +63,14 @@ export function findUndecidable(text: string, cells: readonly Cell[], hasOneSeed
   const hasTwoEntries = checks.some(
     ({ cell, other }) => other !== undefined && other.cell !== cell,
   );
-  return hasOneSeed && hasTwoEntries
-    ? "it compares entries, which needs `repeat: 3` or more"
-    : undefined;
+  return hasOneSeed && hasTwoEntries ? "comparing entries requires `repeat: 3` or more" : undefined;
 }
 
 function evaluateCases(cases: readonly Case[], checker: Checker) {
   return cases.map(({ setting, checks }) => {
     if (checks.length === 0) return { setting, ...undecided(NO_PARTNER) };
     const outcomes = checks.map((check) => checker.evaluate(check));
-    // The steps of a trend only support its first check, whose ratio is that of the two ends.
+    // A trend reports its first check, the ratio of the two ends, unless a step does not hold.
     const deciding = outcomes.filter(
       ({ verdict }, i) => verdict !== "holds" || !checks[i]!.allowed,
     );
@@ -98,7 +98,10 @@ const OTHER_RATE = new Map([
   [SETTLED_OPS_PER_SEC, { metric: OPS_PER_SEC, name: "without pending compactions" }],
 ]);
 
-/** Returns a warning if a claim about one of the two rates has another verdict for the other. */
+/**
+ * Returns a warning if a throughput claim has a different verdict under the other throughput metric
+ * (with or without pending compactions).
+ */
 function compareRates(
   claim: Claim,
   verdict: ClaimVerdict,
@@ -117,14 +120,14 @@ function compareRates(
   const { reason: _, ...worst } = findWorst(evaluateCases(listCases(swapped, cells), checker));
   if (worst.verdict === verdict || worst.interval === undefined) return undefined;
   const outcome = worst.verdict === "undecided" ? "is undecided" : worst.verdict;
-  return `${name} (${metric.name}) it ${outcome}: ${describeCase(worst, findUnit(claim))}`;
+  return `${name} (${metric.name}), the claim ${outcome}: ${describeCase(worst, findUnit(claim))}`;
 }
 
-/** How much runs with equal settings often vary, and the differences that a reader asks for. */
+/** Typical run-to-run variation, and the differences that users typically want to detect. */
 const USUAL_DEVIATION = 0.05;
 const DIFFERENCES = [0.1, 0.2];
 
-/** Says how many repeats the claims need. Throws ClaimError as `judgeClaims` does. */
+/** Describes how many repeats the claims need. Throws ClaimError as `judgeClaims` does. */
 export function repeatsText(given: readonly GivenClaim[], cells: readonly Cell[]): string {
   const count = countChecks(given.map(({ claim }) => listCases(parseClaim(claim, cells), cells)));
   const needed = DIFFERENCES.map((difference) => {
@@ -134,8 +137,8 @@ export function repeatsText(given: readonly GivenClaim[], cells: readonly Cell[]
       errorRate: DEFAULT_ERROR_RATE / count,
       entries: cells.length,
     });
-    return `${100 * difference} % takes ${repeats} repeats`;
+    return `a ${100 * difference} % difference requires ${repeats} repeats`;
   });
   const comparisons = count === 1 ? "1 comparison" : `${count} comparisons`;
-  return `${comparisons}: if runs vary by 5 %, a difference of ${needed.join(", one of ")}`;
+  return `${comparisons}: if runs vary by 5 %, detecting ${needed.join(", and ")}`;
 }

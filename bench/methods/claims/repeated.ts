@@ -1,9 +1,9 @@
-// Compares a repeated result with its original, for `run RESULT`.
+// Compares a reproduced result with its original, for `run RESULT`.
 //
-//  1. Metrics of algorithms, such as write amplification, are the same on any machine. They become
-//     claims about their values, and so does everything that was computed.
-//  2. Speeds belong to a machine. Their ratios are compared (agreement.ts) for the entries
-//     that the reports of both results rank.
+//  1. Algorithmic metrics, such as write amplification, are the same on any machine. Each becomes a
+//     claim about its value, and so does every computed metric.
+//  2. Speeds depend on the machine, so only their ratios are compared (agreement.ts), for the
+//     entries that are ranked in both results.
 //  3. Everything else is listed with the reason why it was not compared.
 
 import {
@@ -32,7 +32,7 @@ import { survivalText } from "../../../reports/text/survival.ts";
 import { type Cell, cellsOf } from "./cells.ts";
 import { type GivenClaim, judgeClaims } from "./judge.ts";
 
-/** Something that was not compared. */
+/** A metric or entry that was not compared. */
 interface Omission {
   readonly name: string;
   readonly reason: string;
@@ -41,10 +41,10 @@ interface Omission {
 /** Measured metrics that are the same on any machine. */
 const BY_VALUE = ["writeAmplification", "spaceAmplification", "staleReads"];
 
-/** Smaller shares are 0.00 %. */
+/** Smaller fractions would be formatted as 0.00 %. */
 const WRITTEN_FROM = 1e-4;
 
-/** Step 1. Returns the claims that the rows themselves support, and the others as omissions. */
+/** Step 1. Returns the derived claims that hold for the original rows; the rest are omissions. */
 export function deriveClaims(rows: readonly Row[]): { given: GivenClaim[]; omitted: Omission[] } {
   const cells = cellsOf(rows);
   const all = cells.flatMap((cell) => claimValues(cell, cells));
@@ -53,8 +53,9 @@ export function deriveClaims(rows: readonly Row[]): { given: GivenClaim[]; omitt
     cells,
   );
   const omitted = judged.flatMap(({ verdict, measured, reason }, i) => {
-    // A reason beside a measured value has numbers of its own, and would fill a line each.
-    const why = measured === undefined && reason !== undefined ? reason : "its runs vary too much";
+    // A reason that accompanies a measured value contains numbers, so it could not be grouped with
+    // others. Use a generic reason instead.
+    const why = measured === undefined && reason !== undefined ? reason : "the runs vary too much";
     return verdict === "holds" ? [] : [{ name: all[i]!.name, reason: `in the original: ${why}` }];
   });
   const given = all.filter((_, i) => judged[i]!.verdict === "holds").map(({ given }) => given);
@@ -81,7 +82,7 @@ function claimValues(cell: Cell, cells: readonly Cell[]): { name: string; given:
     });
 }
 
-/** Returns the settings in which a cell differs from others. */
+/** Returns selectors for the settings in which a cell differs from the other cells. */
 function listSelectors({ settings }: Cell, cells: readonly Cell[]): string[] {
   return [...settings].flatMap(([name, value]) => {
     const differs = cells.some((other) => other.settings.get(name) !== value);
@@ -89,7 +90,7 @@ function listSelectors({ settings }: Cell, cells: readonly Cell[]): string[] {
   });
 }
 
-/** Steps 2 and 3. @param others omissions of step 1 */
+/** Steps 2 and 3. `others` holds the omissions from step 1. */
 export function findAgreement(
   original: Result,
   rows: readonly Row[],
@@ -144,7 +145,7 @@ function matchEntries(
   return { set: { title: before.title, metric: first.metric, entries }, omitted };
 }
 
-/** Returns the runs of each entry that the report ranks, and for each other entry the reason. */
+/** Returns, for each entry, its runs if the report ranks it, or else the reason why not. */
 function readRuns(set: ComparisonSet): { metric: string; entries: Map<string, Runs | string> } {
   const { places, metric } = setVerdict(set);
   const ranked = new Set(places.flat().map(({ group }) => group));
@@ -176,7 +177,7 @@ function groupOmissions(omitted: readonly Omission[]): Agreement["notCompared"] 
   });
 }
 
-/** Returns the outcome of all pairs as one claim. Speeds never decide the exit code. */
+/** Summarises all pairwise comparisons as one claim. Speeds never affect the exit code. */
 export function claimAgreement(agreement: Agreement, source: string): JudgedClaim[] {
   if (agreement.outcome === undefined) return [];
   const verdict = CLAIM_VERDICT_BY_OUTCOME[agreement.outcome];

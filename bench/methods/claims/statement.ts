@@ -7,8 +7,8 @@
 //             | ("rises" | "falls") "with" SETTING
 //             | "is" ("highest" | "lowest") "over" SETTING
 //
-// What a subject and a bound may say depends on who asks: a gate compares two results, a claim the
-// runs of one.
+// The caller interprets the subject and the bound: a gate compares two results, whereas a claim
+// compares the runs within one result.
 
 export interface Statement {
   /** Everything before the test. */
@@ -24,12 +24,12 @@ export interface Statement {
 
 const TREND = /^([^<>]+?)\s+(rises|falls)\s+with\s+(\S+)$/i;
 const EXTREME = /^([^<>]+?)\s+is\s+(highest|lowest)\s+over\s+(\S+)$/i;
-/** Without a space beside it, `=` belongs to a selector such as `r=1`. */
+/** An `=` without an adjacent space is part of a selector such as `r=1`. */
 const EQUAL = /^([^<>]+?)(?:\s+==?\s*|==?\s+)([^<>=]+)$/;
 const COMPARED =
   /^([^<>]+?)\s*(?:([<>]=?)\s*([^<>]+?))?(?:(?:^|\s+)within\s+([^<>]+?)(?:\s+of\s+([^<>]+))?)?$/i;
 
-/** Undefined for a text that has no such form. */
+/** Returns undefined if the text does not match the grammar. */
 export function parseStatement(text: string): Statement | undefined {
   const given = text.trim();
   const [, rising, direction, along] = TREND.exec(given) ?? [];

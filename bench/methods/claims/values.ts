@@ -21,20 +21,20 @@ const UNITS: Readonly<Record<MetricUnit, Units>> = {
 };
 
 /**
- * Parses `5 ms`, `50k/s`, `500 MB` or `2 %` into the unit of the metric. Returns a sentence that
- * explains the mistake if the text is no such value.
+ * Parses `5 ms`, `50k/s`, `500 MB` or `2 %` into the unit of the metric. Returns an error message
+ * if the text is not a valid value.
  */
 export function parseMetricValue(
   text: string,
   { name, unit }: { readonly name: string; readonly unit: MetricUnit },
 ): number | string {
   const isPercent = unit === "share" && text.endsWith("%");
-  // Keyboards have two letters for the prefix "micro".
+  // Accept both the Greek letter mu and the micro sign.
   const plain = text.replace(isPercent ? /\s*%$/ : /\s*(?:ops)?\/s$/, "").replace("μ", "µ");
-  // Latencies are often printed with three digits behind the point.
+  // Latencies often have three decimals, which must not be rejected as a thousands separator.
   const value = unit === "ns" ? parseQuantity(plain, UNITS.ns) : parseAmount(plain, UNITS[unit]);
   if (!Number.isNaN(value)) return isPercent ? value / 100 : value;
   const known = unit === "share" ? "%" : Object.keys(UNITS[unit]).filter(Boolean).join(", ");
   const signs = explainSigns(plain, UNITS[unit], false);
-  return signs ?? `${text} is no value of ${name}, which has the units ${known}`;
+  return signs ?? `${text} is not a valid value for ${name}; the supported units are ${known}`;
 }

@@ -1,4 +1,4 @@
-// The `config` of a result of `engines`: all settings with their defaults.
+// Builds the `config` field of an `engines` result: all settings, including their defaults.
 
 import { measureCompression } from "../../../workloads/compression.ts";
 import { clusterConfig, compressionConfig, inCommon, oneOrAll } from "../../run/config.ts";
@@ -15,12 +15,12 @@ const DEFAULT_WARMUP = "5 % of the operations, at most 20000";
 
 interface Compared {
   readonly suite: Suite;
-  /** Each store with each of its settings. */
+  /** One entry per combination of store and settings. */
   readonly asked: readonly SuiteSettings[];
   readonly part: PartSettings;
 }
 
-/** @param stores those that took part. */
+/** @param stores the stores that took part in the comparison */
 export function describeConfig(
   { suite, asked, part }: Compared,
   stores: readonly ComparedStore[],
@@ -28,7 +28,7 @@ export function describeConfig(
   const [settings] = asked as readonly [SuiteSettings];
   const sample = exampleOf(settings, planSuite(suite, settings, 1).runs[0]!);
   const { benchmarks, workload } = settings;
-  // A trace defines its own records, whatever the flags say.
+  // A trace defines its own records, regardless of the flags.
   const own = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
   const { warmup } = part.workload[0]!;
   const engineSettings = part.engine.flatMap(({ name, own }) => {
@@ -50,7 +50,7 @@ export function describeConfig(
   };
 }
 
-/** What rows have, or the configuration under another name. */
+/** Fields to omit, because the rows have them or the configuration uses another name for them. */
 const ELSEWHERE: ReadonlySet<string> = new Set([
   ...["target", "engine", "engineSettings", "cluster", "store", "cores", "factors", "faults"],
   ...["name", "warmupOperations", "conditions"],

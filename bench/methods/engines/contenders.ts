@@ -1,7 +1,7 @@
-// Loads the stores of a comparison: engines, clusters of them, a database, and db_bench itself.
-// Those that are not installed, or do not support the suite or a setting, are skipped.
-// Two modules of the same name get new names (`mine (./a.ts)`), since their rows would otherwise
-// look like repeats.
+// Loads the stores of a comparison: engines, clusters of engines, an external database, and
+// db_bench itself. Stores that are not installed, or do not support the suite or a setting, are
+// skipped. Two modules with the same name are renamed (`mine (./a.ts)`), since their rows would
+// otherwise look like repeats.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Capabilities } from "../../../engines/engine.ts";
@@ -37,9 +37,9 @@ import { withSettings } from "../../targets/run-target.ts";
 
 interface LoadOptions {
   readonly suite: Suite;
-  /** Each store with each of its settings, in the order of the rows. */
+  /** One entry per combination of store and settings, in row order. */
   readonly asked: readonly SuiteSettings[];
-  /** The stores that are no engines of ringbench. */
+  /** The stores that are not ringbench engines. */
   readonly others: readonly StoreBeside[];
   /** The parent of the temporary folders for data. */
   readonly dataParent: string;
@@ -51,13 +51,13 @@ interface LoadOptions {
 export interface Contender {
   readonly store: ComparedStore;
   readonly settings: SuiteSettings;
-  /** Whether it is db_bench or a rival, which runs the suite itself. */
+  /** Whether the store is an external program, such as db_bench, that runs the suite itself. */
   readonly isProgram: boolean;
 }
 
 /**
- * Rejects with EngineError for an engine that is unknown, or that fails for any reason but its
- * absence, and with ENGINE_UNSUPPORTED when no engine supports the sizes of keys and values.
+ * Rejects with EngineError if an engine is unknown or fails for any reason other than not being
+ * installed, and with ENGINE_UNSUPPORTED if no engine supports the key and value sizes.
  */
 export async function loadContenders(
   options: LoadOptions,
@@ -67,7 +67,7 @@ export async function loadContenders(
   const contenders: Contender[] = [];
   const skipped: SkippedEngine[] = [];
   const skip = (engine: string, reason: string, isAbsent = false): void => {
-    // Each of its settings may have the same reason.
+    // Several configurations of one engine may be skipped for the same reason.
     if (skipped.some((each) => each.engine === engine && each.reason === reason)) return;
     skipped.push({ engine, reason, isAbsent });
   };
@@ -91,7 +91,7 @@ export async function loadContenders(
       const { runs } = planSuite(suite, settings, 1);
       const demands = runs.flatMap((run) => demandsOf(run.workload, exampleOf(settings, run)));
       const limit = coldLimit(settings, supports) ?? sizeLimit(supports, demands)?.reason;
-      // With other settings it may do these.
+      // These problems only skip this configuration; the engine may work with other settings.
       const lack = generatorLimit(settings) ?? durabilityLimit(settings.durability, supports);
       if (limit !== undefined) unfit.push({ engine: label, reason: limit });
       else if (lack !== undefined) skip(label, lack);
@@ -108,7 +108,7 @@ export async function loadContenders(
     }
   }
   for (const [engine, error] of refused) {
-    // Its other settings may fit.
+    // Rejected settings are an error only if no other configuration of the engine works.
     if (!contenders.some(({ settings }) => settings.engine === engine)) throw error;
     skip(engine, error.message);
   }
@@ -122,7 +122,7 @@ export async function loadContenders(
 
 /**
  * Whether an engine is skipped instead of failing the comparison: its package is not installed, or
- * no node can run on it. A user's module that does not load is an error.
+ * it cannot be used in a cluster. A user's module that fails to load is an error.
  */
 function isLeftOut(error: unknown, { engine, cluster }: SuiteSettings): error is EngineError {
   if (!(error instanceof EngineError)) return false;
@@ -152,7 +152,7 @@ async function loadStore(
   };
 }
 
-/** Executes a suite as one trial of this store. */
+/** Creates a function that executes a suite as one trial of this store. */
 export function createSuiteExecutor(
   { name, supports }: { readonly name: string; readonly supports: Capabilities },
   { suite, execute }: Pick<LoadOptions, "suite" | "execute">,
@@ -161,7 +161,7 @@ export function createSuiteExecutor(
     const leftOut = new Set<string>();
     const leaveOut = (benchmark: string, why: string) => {
       if (leftOut.has(benchmark)) return;
-      observer.progress.leftOut(`${name} ${benchmark} is left out: ${why}`);
+      observer.progress.leftOut(`skipping ${name} ${benchmark}: ${why}`);
       leftOut.add(benchmark);
     };
     const { runs, rehearsal = [] } = planSuite(suite, settings, repeat);
@@ -185,7 +185,7 @@ export function createSuiteExecutor(
         const { code, message } = error as Error & { readonly code?: string };
         const [next] = left;
         const kinds = next === undefined ? [] : exampleOf(settings, next).kinds;
-        // Some stores say only when they are asked that they have no order.
+        // Some stores report that they do not support scans only when the first scan is attempted.
         if (!kinds.includes(OperationKind.scan) || code !== "STORE_UNSUPPORTED") throw error;
         leaveOut(next!.workload.name, message);
       }
@@ -193,16 +193,16 @@ export function createSuiteExecutor(
   };
 }
 
-/** Without what all rows of a comparison have in common, which is in its settings. */
+/** Builds a suite's row, without the fields that the result's configuration already has. */
 function suiteRow(row: Row, { workload }: PlannedRun, example: Workload): Row {
-  // Named workloads may have sizes of their own.
+  // Named workloads may define their own sizes.
   const { recordCount: records, recordBytesMax: valueBytes } = example;
   return { ...withoutPlan(row), ...(workload.dbBench === undefined && { records, valueBytes }) };
 }
 
 /**
- * Names rows by their modules, adds the requested name where two modules have the same, and their
- * settings where one engine was asked for with several.
+ * Names each contender after its module. Appends the requested name if two modules have the same
+ * name, and the settings if one engine was requested with several configurations.
  */
 function withNames(all: readonly Contender[], asked: readonly SuiteSettings[]): Contender[] {
   return all.map((each) => {
@@ -220,7 +220,7 @@ function withNames(all: readonly Contender[], asked: readonly SuiteSettings[]): 
   });
 }
 
-/** Detects a missing package or a wrong setting before other engines run. */
+/** Detects a missing package or an invalid setting before other engines run. */
 function probeEngine(
   { engine, engineSettings: settings, durability, cacheBytes }: SuiteSettings,
   { dataParent }: LoadOptions,

@@ -1,24 +1,27 @@
-// Advice for the benchmarks and counts of db_bench that `engines` does not have under their name.
+// Advice for db_bench benchmarks and count flags that `engines` does not support by that name.
 //
 // The names and their meanings are from `db_bench --help` of RocksDB 7.8.
 
-/** Our older names for --read-level and --write-level, which db_bench uses for counts. */
+/** Our legacy names for --read-level and --write-level; db_bench uses them for operation counts. */
 export const COUNT_FLAGS = ["reads", "writes"] as const;
 
-/** db_bench takes -1 for "as many as --num". */
+/** Accepts negative numbers too, because db_bench uses -1 for "as many as --num". */
 export function isInteger(text: string | undefined): boolean {
   return /^-?\d+$/.test(text ?? "");
 }
 
-/** db_bench draws keys uniformly, and `mix` by Zipf's law unless its skew is 0. */
+/**
+ * Suggests a `mix` run. It sets skew=0, because db_bench draws keys uniformly, whereas `mix`
+ * defaults to a Zipf distribution.
+ */
 function mix(...properties: readonly string[]): string {
   const flags = [...properties, "skew=0"].map((property) => `--property ${property}`);
   return `use --suite patterns --benchmarks mix ${flags.join(" ")}`;
 }
 
-const NO_EQUIVALENT = "it has no equivalent";
+const NO_EQUIVALENT = "ringbench has no equivalent";
 
-/** Advice for the benchmarks of db_bench that we do not have under their name. */
+/** Advice for the db_bench benchmarks that ringbench does not support under the same name. */
 const DB_BENCH_BENCHMARKS: ReadonlyMap<string, string> = new Map(
   Object.entries({
     // The default of --readwritepercent is 90.
@@ -27,21 +30,23 @@ const DB_BENCH_BENCHMARKS: ReadonlyMap<string, string> = new Map(
       ...["readmodifywriteproportion=1", "readproportion=0", "updateproportion=0"],
     ),
     timeseries: "use --suite patterns --benchmarks time-series",
-    replay: "convert the trace to CSV, and give --suite patterns --trace FILE",
+    replay: "convert the trace to CSV, and use --suite patterns --trace FILE",
     fill100k: "use --benchmarks fillrandom --value 100000",
     fillseqdeterministic: "use --benchmarks fillseq",
     readtocache: "use --benchmarks readseq",
     compactall: "use --benchmarks compact",
     "filluniquerandom filluniquerandomdeterministic":
-      `${NO_EQUIVALENT}; fillseq writes every key once, but in order, ` +
-      "and a read benchmark without a fill before it loads every key itself",
-    "compact0 compact1": `${NO_EQUIVALENT}; compact compacts the whole store`,
+      `${NO_EQUIVALENT}; fillseq writes every key once, but in order, and a read benchmark ` +
+      "that does not follow a fill loads every key itself",
+    "compact0 compact1": `${NO_EQUIVALENT}; compact compacts the entire store`,
     deleteseq: `${NO_EQUIVALENT}; deleterandom deletes in random order`,
     "multireadrandom readrandomfast": `${NO_EQUIVALENT}; readrandom gets one key at a time`,
-    seekrandomwhilewriting: `${NO_EQUIVALENT}; seekrandom has no writer, readwhilewriting no seeks`,
-    waitforcompaction: "leave it out, since each benchmark waits for earlier compactions",
+    seekrandomwhilewriting:
+      `${NO_EQUIVALENT}; seekrandom seeks without a concurrent writer, ` +
+      "and readwhilewriting has a writer but does not seek",
+    waitforcompaction: "remove it, since each benchmark already waits for earlier compactions",
     "stats levelstats memstats sstables resetstats":
-      "leave it out, since --json has the engine's statistics in each row, and --watch prints them",
+      "remove it, since --json has the engine's statistics in each row, and --watch prints them",
     "mergerandom readrandommergerandom readwhilemerging seekrandomwhilemerging": NO_EQUIVALENT,
     "getmergeoperands readrandomoperands appendrandom readwhilescanning newiterator": NO_EQUIVALENT,
     "fillseekseq randomtransaction randomreplacekeys randomwithverify flush": NO_EQUIVALENT,
@@ -50,15 +55,15 @@ const DB_BENCH_BENCHMARKS: ReadonlyMap<string, string> = new Map(
   }).flatMap(([names, advice]) => names.split(" ").map((name) => [name, advice] as const)),
 );
 
-/** Returns advice for all names that only db_bench has, or undefined if there are none. */
+/** Returns advice for every name that only db_bench supports; undefined if there are none. */
 export function explainDbBenchBenchmarks(names: readonly string[]): string | undefined {
   const lines = [...new Set(names)].flatMap((name) => {
     // readrandom[X5-W1] runs five times, after one run to warm up.
     if (/\[[XW]\d+(?:-[XW]\d+)?\]$/.test(name)) {
-      return [`${name} has db_bench's suffix for repeats: use --repeat, and --warmup`];
+      return [`${name} uses db_bench's repeat suffix; use --repeat and --warmup instead`];
     }
     const advice = DB_BENCH_BENCHMARKS.get(name.toLowerCase());
-    return advice === undefined ? [] : [`${name} is a benchmark of db_bench only: ${advice}`];
+    return advice === undefined ? [] : [`${name} exists only in db_bench: ${advice}`];
   });
   return lines.length === 0 ? undefined : lines.join(". ");
 }

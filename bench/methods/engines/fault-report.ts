@@ -1,4 +1,5 @@
-// The report of `engines --suite faults`, apart from the suite, which loads engines.
+// Writes the report of `engines --suite faults`. It is separate from the suite so that importing it
+// does not load any engine.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,10 +8,10 @@ import { saveFile } from "../../../engines/storage/save-file.ts";
 import type { FaultResult } from "../../../reports/model/fault-result.ts";
 import { faultPage } from "../../../reports/page/fault-page.ts";
 
-/** In the folder of the report. */
+/** The name of the result file in the report folder. */
 export const FAULTS_FILE = "faults.json";
 
-/** Returns the paths of the files. Throws ENGINE_IO or ENGINE_NO_SPACE. */
+/** Writes the report and returns the paths of its files. Throws ENGINE_IO or ENGINE_NO_SPACE. */
 export function saveFaults(out: string, result: FaultResult, save = saveFile) {
   const paths = { html: path.join(out, "report.html"), results: [path.join(out, FAULTS_FILE)] };
   try {
