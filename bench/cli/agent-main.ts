@@ -1,5 +1,5 @@
-// The entry of agents that a runner starts: the command line with only the verb `agent`, as the
-// full one would import itself in a circle.
+// Entry point of the load agents that a runner spawns. It registers only the `agent` command,
+// because importing the full command table would create an import cycle.
 
 import module from "node:module";
 

@@ -1,6 +1,9 @@
 import type { Verbs } from "./program.ts";
 
-/** All verbs in the order of `--help`. Loading all of them takes longer than running most. */
+/**
+ * All commands, in `--help` order. They are loaded on demand, because loading all of them takes
+ * longer than running most of them.
+ */
 export const VERBS: Verbs = {
   choose: {
     about: "find the fastest engine for your workload",
@@ -11,15 +14,15 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/engines/command.ts")).enginesVerb,
   },
   settings: {
-    about: "print the settings of engines, and the profiles that are worth a trial",
+    about: "list engine settings, and tuning profiles that are worth trying",
     load: async () => (await import("./commands/settings/command.ts")).settingsVerb,
   },
   run: {
-    about: "run an experiment: engines, clusters, quorums, loads and faults from one file",
+    about: "run an experiment file: engines, clusters, quorums, loads and faults",
     load: async () => (await import("./commands/run/command.ts")).runVerb,
   },
   ycsb: {
-    about: "YCSB's core workloads, with YCSB's own flags, property files and output",
+    about: "run YCSB's core workloads, with YCSB's flags, property files and output",
     load: async () => (await import("./commands/ycsb/command.ts")).ycsbVerb,
   },
   report: {
@@ -31,7 +34,7 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/charts.ts")).chartsVerb,
   },
   publish: {
-    about: "add results to a site with fixed addresses, or check a contribution",
+    about: "add results to a static site with stable URLs, or check a contribution",
     load: async () => (await import("./commands/publish.ts")).publishVerb,
   },
   gate: {
@@ -43,11 +46,11 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/check-history/command.ts")).checkHistoryVerb,
   },
   hlog: {
-    about: "print the figures of an HdrHistogram interval log, version 0, 1 or 2",
+    about: "print the statistics of an HdrHistogram interval log (version 0, 1 or 2)",
     load: async () => (await import("./commands/hlog.ts")).hlogVerb,
   },
   generate: {
-    about: "draw from a distribution, and print how often each item came up",
+    about: "sample a distribution, and print how often each item was drawn",
     load: async () => (await import("./commands/generate.ts")).generateVerb,
   },
   quorum: {
@@ -55,15 +58,15 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/quorum/command.ts")).quorumVerb,
   },
   new: {
-    about: "write a starter project: an engine of your own, or a gate for a repository",
+    about: "generate a starter project: a custom engine, or a regression gate for CI",
     load: async () => (await import("./commands/new/command.ts")).newVerb,
   },
   conform: {
-    about: "run the conformance suite, and a short benchmark, on your own engine",
+    about: "run the conformance suite and a short benchmark on a custom engine",
     load: async () => (await import("./commands/conform/command.ts")).conformVerb,
   },
   verify: {
-    about: "check every byte of a data folder, without changing it",
+    about: "check every byte of a data folder, without modifying it",
     load: async () => (await import("./commands/verify.ts")).verifyVerb,
   },
   repair: {
@@ -71,7 +74,7 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/repair/command.ts")).repairVerb,
   },
   doctor: {
-    about: "check whether this machine is fit for benchmarks, and what to fix",
+    about: "check whether this machine is suitable for benchmarks, and suggest fixes",
     load: async () => (await import("./commands/doctor/command.ts")).doctorVerb,
   },
   node: {
@@ -79,11 +82,11 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/node.ts")).nodeVerb,
   },
   agent: {
-    about: "send load to a running cluster, for `run --agents` on another machine",
+    about: "generate load on a running cluster, for `run --agents` on another machine",
     load: async () => (await import("./commands/agent.ts")).agentVerb,
   },
   cluster: {
-    about: "start, monitor and change a cluster of node processes",
+    about: "start, monitor and reconfigure a cluster of node processes",
     load: async () => (await import("./commands/cluster/command.ts")).clusterVerb,
   },
   get: {
@@ -91,7 +94,7 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/key-value.ts")).getVerb,
   },
   put: {
-    about: "write a key of a cluster, replacing its current value",
+    about: "write a key to a cluster, replacing its current value",
     load: async () => (await import("./commands/key-value.ts")).putVerb,
   },
   delete: {
@@ -103,11 +106,11 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/key-value.ts")).scanVerb,
   },
   certs: {
-    about: "create certificates for nodes and clients, signed by your own authority",
+    about: "create node and client certificates, signed by your own CA",
     load: async () => (await import("./commands/certs.ts")).certsVerb,
   },
   stores: {
-    about: "start other databases, inject faults, test your own adapter, remove records",
+    about: "start external databases, inject faults, test an adapter, remove records",
     load: async () => (await import("./commands/stores/command.ts")).storesVerb,
   },
   sim: {
@@ -115,7 +118,7 @@ export const VERBS: Verbs = {
     load: async () => (await import("./commands/sim/command.ts")).simVerb,
   },
   start: {
-    about: "run YCSB A to F on every installed engine, then every R and W of a cluster",
+    about: "run YCSB A to F on every installed engine, then a cluster at every R and W",
     load: async () => (await import("./commands/start/command.ts")).startVerb,
   },
 };

@@ -1,5 +1,5 @@
-// The process environment of a verb, and safe output: printed text cannot contain commands for the
-// terminal, or for GitHub, which reads commands from the log of a job.
+// The process environment of a command, with sanitised output: printed text cannot contain terminal
+// control sequences, or workflow commands, which GitHub Actions reads from a job's log.
 
 import { type Clock, systemClock } from "../../engines/storage/machine.ts";
 import type { Result } from "../../reports/model/result.ts";
@@ -20,11 +20,11 @@ export interface CliContext {
   readonly timer: Timer;
   /** Replaces the executor in tests. */
   readonly executeTrial?: ExecuteTrial | undefined;
-  /** The command by which the user calls this program, for printed commands. */
+  /** How the user invokes this program; used as the prefix of suggested commands. */
   readonly program: string;
   /** The arguments of the program, for the report. */
   readonly argv: readonly string[];
-  /** The result that this command repeats; absent for any other. */
+  /** The result that this command reruns, if any. */
   readonly earlier?: Result;
   /** Whether standard error supports colours: it is a terminal, and NO_COLOR is not set. */
   readonly colour: boolean;
@@ -57,10 +57,10 @@ export function processContext(argv: readonly string[]): CliContext {
 }
 
 /**
- * Wraps a context so that control characters in printed text are escaped. The stream of standard
- * error is unchanged; code that draws on it passes names through `terminalLine`.
+ * Wraps a context so that control characters in printed text are escaped. The raw `stderr` stream
+ * is not wrapped; code that writes to it directly must pass names through `terminalLine`.
  *
- * @param isData whether standard output is for programs and stays unescaped
+ * @param isData whether standard output is read by programs, and so stays unescaped
  */
 export function printingText(context: CliContext, isData: boolean): CliContext {
   return {
@@ -74,7 +74,10 @@ export function terminalLine(text: string): string {
   return withoutCommands(oneLine(text));
 }
 
-/** GitHub executes lines that begin with `::` after any white space, and `##[` anywhere. */
+/**
+ * Escapes GitHub workflow commands: lines that begin with `::` after any white space, and `##[`
+ * anywhere.
+ */
 function withoutCommands(text: string): string {
   if (process.env.GITHUB_ACTIONS !== "true") return text;
   return text.replace(/^(\s*):(?=:)/gm, "$1\\u003a").replaceAll("##[", "##\\u005b");

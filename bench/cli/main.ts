@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The entry of the command line. Its static imports also load in Node versions that are too old for
-// the rest, so that it can report this in one line.
+// Entry point of the CLI. Its static imports must load even in Node versions that are too old for
+// the rest of the program, so that it can report an unsupported version in one line.
 
 import module from "node:module";
 import { nodeProblem } from "../../engines/storage/node-version.ts";

@@ -1,4 +1,4 @@
-// Gets a command the permission to create control groups, before it measures with a memory limit.
+// Obtains permission to create cgroups, before a command measures with a memory limit.
 
 import fs from "node:fs";
 import { groupFor } from "../run/worker/trial-process.ts";
@@ -7,8 +7,8 @@ import { type Exit, UsageError } from "../system/usage.ts";
 import { isLimited, startDelegated, startWithin } from "./restart.ts";
 
 /**
- * Rejects with UsageError where limits cannot be set. Resolves to an exit code if the command was
- * started again with the right to set them, and has ended.
+ * Rejects with UsageError if memory limits cannot be set. If the command had to be restarted to
+ * gain that permission, resolves to the exit code of the restarted process.
  */
 export async function allowLimits(): Promise<Exit | undefined> {
   const exit = await startDelegated();
@@ -17,10 +17,11 @@ export async function allowLimits(): Promise<Exit | undefined> {
 }
 
 /**
- * Limits a store in the process of the command, which is started again for that. Resolves to its
- * exit code, or to undefined where there is no limit, or it holds already.
+ * Applies a memory limit to a store that runs inside this process, by restarting the command in a
+ * cgroup. Resolves to the exit code of the restarted process, or to undefined if there is no limit
+ * or it is already in force.
  *
- * @param dir of the store, if it has one
+ * @param dir the store's folder, if it has one
  */
 export async function limitCommand(
   memoryBytes: number | undefined,

@@ -1,5 +1,5 @@
-// The entry of node processes: the command line with only the verb `node`. Code that starts nodes
-// names this file, since the full command line would import itself in a circle.
+// Entry point of node processes. It registers only the `node` command. Code that starts nodes
+// refers to this file, because referring to the full CLI would create an import cycle.
 
 import module from "node:module";
 

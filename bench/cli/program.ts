@@ -1,4 +1,4 @@
-// The command line: runs the verb and converts its outcome to an exit code.
+// The CLI driver: runs the selected command, and converts its outcome to an exit code.
 
 import { Command, CommanderError, Help, type Option } from "commander";
 import { answerToOwnName } from "../../engines/conformance/own-name.ts";
@@ -14,23 +14,23 @@ import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycs
 import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
 
 const EXIT_CODES = `
-Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 wrong usage; 70 runtime failure;
+Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 usage error; 70 runtime failure;
 130 interrupted, with partial results.`;
 
-/** A command that stands in a file (`saved-command.ts`). */
+/** A command read from a file (`saved-command.ts`), to be run after the current command returns. */
 export interface NextCommand {
-  /** As `ycsb load`. */
+  /** The command's name, such as `ycsb load`. */
   readonly verb: string;
   wordsFor(command: Command): readonly string[];
-  /** Puts a place in the file before a message. */
+  /** Prefixes a message with the relevant position in the file. */
   locate(message: string): string;
-  /** The result that is compared with the new one, if the command is from there. */
+  /** The result that the command reruns, if any; the new result is compared with it. */
   readonly earlier?: Result;
-  /** A command that runs first. If it fails, this one does not run. */
+  /** A command that runs first. If it fails, this command does not run. */
   readonly before?: NextCommand;
 }
 
-/** Creates the command of a verb, which passes its exit code, or what comes next, to `done`. */
+/** Creates a command, which passes its exit code, or the command to run next, to `done`. */
 type MakeVerb = (context: CliContext, done: (next: Exit | NextCommand) => void) => Command;
 
 interface Verb {
@@ -38,13 +38,13 @@ interface Verb {
   readonly load: () => Promise<MakeVerb>;
 }
 
-/** Verbs by name, loaded on demand. */
+/** Commands by name, loaded on demand. */
 export type Verbs = Readonly<Record<string, Verb>>;
 
-/** These verbs print stored data, which is not escaped when the output is a file or a program. */
+/** These commands print stored data, which is not escaped when the output is a file or a pipe. */
 const DATA_VERBS: ReadonlySet<string> = new Set(["get", "scan"]);
 
-/** Runs the arguments of this process and sets its exit code. */
+/** Runs the command line of this process, and sets its exit code. */
 export async function runProgram(verbs: Verbs): Promise<void> {
   watchOutput();
   answerToOwnName({
@@ -59,7 +59,7 @@ function watchOutput(): void {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     // The reader may close the pipe early, which is not an error.
     if (error.code === "EPIPE") process.exit(process.exitCode ?? Exit.ok);
-    process.stderr.write(`ringbench: standard output cannot be written: ${error.message}\n`);
+    process.stderr.write(`ringbench: cannot write to standard output: ${error.message}\n`);
     process.exit(Exit.failed);
   });
   process.stderr.on("error", (error: NodeJS.ErrnoException) => {
@@ -68,9 +68,9 @@ function watchOutput(): void {
 }
 
 /**
- * Runs a command line without the program's name. Prints errors, and returns the exit code.
+ * Runs a command line, given without the program name. Prints errors, and returns the exit code.
  *
- * @param from has more words of it
+ * @param from the saved command that is being run, if any; it supplies further arguments
  */
 export async function main(
   argv: readonly string[],
@@ -92,12 +92,12 @@ export async function main(
     .version(ringbenchVersion(), "-V, --version", "print the version")
     .helpCommand(false)
     // Arguments are omitted, so that most descriptions fit on one line.
-    .configureHelp({ subcommandTerm: (verb) => verb.name() })
+    .configureHelp({ subcommandTerm: (child) => child.name() })
     .addHelpText("after", EXIT_CODES);
   const chosen = argv.find((word) => word !== "--");
   for (const [name, { about, load }] of Object.entries(verbs)) {
-    const verb = name === chosen ? (await load())(context, done) : new Command(name);
-    program.addCommand(verb.description(about));
+    const child = name === chosen ? (await load())(context, done) : new Command(name);
+    program.addCommand(child.description(about));
   }
   const { words: asked, isWhole } = readHelpRequest(argv);
   for (const command of commandsOf(program)) {
@@ -107,21 +107,23 @@ export async function main(
   const repeated = new RepeatedFlags(commandsOf(program));
   program.hook("preAction", async (_, command) => {
     const notes = repeated.notes();
-    // A command from a file is a second pass over flags whose notes the first pass has printed.
+    // A saved command parses the flags a second time; the first pass has already printed the notes.
     if (notes.length === 0 || from !== undefined) return;
-    // Reports list the settings in the recorded command, so it must not have overridden values.
+    // Reports list the settings of the recorded command, so it must not contain overridden values.
     context.argv = [...verbOf(command).split(" "), ...command.args, ...repeated.toArgs()];
     await printOnce(context, notes);
   });
   try {
-    if (argv.length === 0) throw new UsageError("no verb; ringbench --help lists them");
+    if (argv.length === 0)
+      throw new UsageError("no command given; run `ringbench --help` to list the commands");
     const words = argv[0] === "ycsb" ? ycsbArguments(asked) : asked;
     const filed = from?.wordsFor(commandOf(program, argv)) ?? [];
     await program.parseAsync([...words, ...filed], { from: "user" });
     if (typeof next === "number") return next;
-    if (from !== undefined) throw new UsageError("the file that it names has a command too");
+    if (from !== undefined)
+      throw new UsageError("a saved command cannot refer to a file with another saved command");
     const { before, earlier, verb } = next;
-    // Its figures were not asked for.
+    // The preparatory command runs silently, since the user did not request its results.
     const silent = { ...given, out: () => {} };
     const ended = before && (await main(before.verb.split(" "), silent, verbs, before));
     if (ended) return ended;
@@ -139,7 +141,10 @@ export async function main(
   }
 }
 
-/** Prints nothing in a process that was restarted for a memory limit, since its parent has. */
+/**
+ * Prints nothing in a process that was restarted for a memory limit, since its parent has already
+ * printed the notes.
+ */
 async function printOnce(context: CliContext, notes: readonly string[]): Promise<void> {
   const { isRestarted } = await import("./restart.ts");
   if (isRestarted()) return;
@@ -151,7 +156,9 @@ function* commandsOf(command: Command): Generator<Command> {
   for (const child of command.commands) yield* commandsOf(child);
 }
 
-/** Makes the parser throw errors, which are then printed in one line at a single place. */
+/**
+ * Makes the parser throw errors instead of printing them, so that `main` prints each as one line.
+ */
 function quiet(command: Command, context: CliContext, shorten: (text: string) => string): void {
   command
     .exitOverride()
@@ -164,8 +171,8 @@ function quiet(command: Command, context: CliContext, shorten: (text: string) =>
 }
 
 /**
- * Converts an error of the parser to a UsageError in our words, with the nearest valid name. Also
- * explains YCSB's flags, which the parser rejects. Other errors are returned unchanged.
+ * Converts a parser error to a UsageError with ringbench's wording, suggesting the closest valid
+ * name. Also explains YCSB's flags, which the parser rejects. Other errors are returned unchanged.
  */
 function explainParseError(error: unknown, program: Command, argv: readonly string[]): unknown {
   if (!(error instanceof CommanderError)) return error;
@@ -193,34 +200,37 @@ function lineOf(
     case "commander.unknownOption":
       return explainUnknownFlag(command, given.split("=")[0]!, argv);
     case "commander.optionMissingArgument":
-      return `${given} lacks its value`;
+      return `${given} requires a value`;
     case "commander.missingMandatoryOptionValue":
-      return `${given} is missing: ${descriptionOf(command, given)}`;
+      return `${given} is required: ${descriptionOf(command, given)}`;
     case "commander.missingArgument":
-      return `${name} needs <${given}>: ${argumentOf(command, given)}`;
+      return `${name} requires <${given}>: ${argumentOf(command, given)}`;
     case "commander.excessArguments": {
       const extra = command.args[command.registeredArguments.length] ?? "";
       const isBinding = command.parent?.name() === "ycsb" && /^[a-z][\w-]*$/.test(extra);
-      const fix = isBinding ? explainBinding(extra) : `\`${helpOf(command)}\` says what it takes`;
+      const fix = isBinding ? explainBinding(extra) : `see \`${helpOf(command)}\` for usage`;
       return `unexpected ${quoted(extra)} after ${name}; ${fix}`;
     }
     case "commander.help":
-      return `${name} needs one of ${verbsOf(command).join(", ")}`;
+      return `${name} requires a subcommand: ${verbsOf(command).join(", ")}`;
     default:
       return undefined;
   }
 }
 
-const DB_BENCH_COMMAND = "the benchmarks of db_bench run with `ringbench engines --benchmarks ...`";
+const DB_BENCH_COMMAND = "to run db_bench's benchmarks, use `ringbench engines --benchmarks ...`";
 
 function explainUnknownCommand(command: Command, given: string): string {
   const isDbBench = command.parent === null && /db[-_]bench$/.test(given);
   const advice = isDbBench ? DB_BENCH_COMMAND : explainYcsbCommand(verbOf(command), given);
-  if (advice !== undefined) return `unknown verb ${quoted(given)}; ${advice}`;
-  return unknownName("verb", given, [...verbsOf(command), "--help"], helpOf(command));
+  if (advice !== undefined) return `unknown command ${quoted(given)}; ${advice}`;
+  return unknownName("command", given, [...verbsOf(command), "--help"], helpOf(command));
 }
 
-/** A flag of another tool gets its translation, since the nearest name may mean something else. */
+/**
+ * A flag from another tool is translated, since the most similar ringbench flag may mean something
+ * else.
+ */
 function explainUnknownFlag(command: Command, flag: string, argv: readonly string[]): string {
   const known = flagsOf(command);
   const isDbBench = command.parent === null && argv.some((arg) => /^--?benchmarks\b/.test(arg));
@@ -242,13 +252,13 @@ function flagsOf(command: Command): string[] {
   return [...flags.filter((flag) => flag !== ""), "--help"];
 }
 
-/** The words that select a command: `ycsb run`. */
+/** Returns the full name of a command, such as `ycsb run`. */
 export function verbOf(command: Command): string {
   const { parent } = command;
   return parent?.parent ? `${verbOf(parent)} ${command.name()}` : command.name();
 }
 
-/** Returns the command that lists the verbs and the flags: `ringbench ycsb run --help`. */
+/** Returns the command line that prints a command's help, such as `ringbench ycsb run --help`. */
 function helpOf(command: Command): string {
   const words = ["--help"];
   for (let each: Command | null = command; each !== null; each = each.parent) {
@@ -280,7 +290,10 @@ function commandOf(program: Command, argv: readonly string[]): Command {
 const LONG_FLAGS: readonly string[] = ["-threads", "-target", "-db", "-load"];
 const SHORT_FLAGS: readonly string[] = ["-P", "-p", "-s", "-l", "-t"];
 
-/** Throws UsageError for a word with one dash and several letters that is not a flag of YCSB. */
+/**
+ * Converts YCSB's single-dash long flags. Throws UsageError for an argument with one dash and
+ * several letters that is not a YCSB flag.
+ */
 function ycsbArguments(argv: readonly string[]): string[] {
   return argv.map((word) => {
     if (LONG_FLAGS.includes(word)) return `-${word}`;
@@ -330,7 +343,7 @@ const COMMON: Readonly<Record<string, readonly string[]>> = {
 const EXAMPLES_MAX = 3;
 
 interface HelpRequest {
-  /** The arguments without `--all`, which has a meaning only together with `--help`. */
+  /** The arguments without `--all`, which is only meaningful together with `--help`. */
   readonly words: readonly string[];
   readonly isWhole: boolean;
 }

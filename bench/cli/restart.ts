@@ -1,5 +1,5 @@
-// Restarts the command, or moves it to another control group, so that it can limit memory. Only the
-// command line may do either: the library must leave its caller as it is.
+// Restarts the command, or moves it to another cgroup, so that it can limit memory. Only the CLI
+// may do either: the library must not alter its caller's process.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -15,27 +15,30 @@ import {
 } from "../system/memory-group.ts";
 import { killAtEnd } from "../system/reaper.ts";
 
-/** Set in a process that systemd has started with a subtree of its own. */
+/**
+ * Environment variable that is set in a process that systemd started with a delegated cgroup
+ * subtree.
+ */
 const DELEGATED = "RINGBENCH_DELEGATED";
-/** Set in a process that was started within a group. */
+/** Environment variable that is set in a process that was started in a memory-limited cgroup. */
 const LIMITED = "RINGBENCH_LIMITED";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Whether this entire process has a limit, by `startWithin`. */
+/** Whether this entire process runs under a memory limit set by `startWithin`. */
 export function isLimited(): boolean {
   return process.env[LIMITED] !== undefined;
 }
 
-/** Whether another process with the same arguments has started this one. */
+/** Whether this process is a restart of a parent process with the same arguments. */
 export function isRestarted(): boolean {
   return isLimited() || process.env[DELEGATED] !== undefined;
 }
 
 /**
- * Gets the permission to create groups: in place if possible, or else by restarting this command
- * under systemd with a subtree of its own. Resolves to the exit code of the new process, or to
- * undefined if there is no need or no way to start one.
+ * Obtains permission to create cgroups: in this process if possible, or else by restarting the
+ * command under systemd with a delegated subtree. Resolves to the exit code of the new process, or
+ * to undefined if a restart is unnecessary or impossible.
  */
 export async function startDelegated(): Promise<number | undefined> {
   if (!canLimitMemory()) enableMemoryController();
@@ -50,8 +53,9 @@ export async function startDelegated(): Promise<number | undefined> {
 }
 
 /**
- * Restarts this command within a group, since the memory that a process has already would not
- * count. Resolves to the exit code of the new process, and rejects if its limit has ended it.
+ * Restarts this command in a cgroup, since memory that a process has already allocated would not
+ * count towards the limit. Resolves to the exit code of the new process, and rejects if it was
+ * killed for exceeding the limit.
  */
 export async function startWithin(group: MemoryGroup): Promise<number> {
   const code = await restart((command) => group.enter(command), LIMITED);
@@ -61,10 +65,10 @@ export async function startWithin(group: MemoryGroup): Promise<number> {
 }
 
 /**
- * Resolves to the exit code of the new process; undefined if a signal has ended it.
+ * Resolves to the exit code of the new process, or to undefined if it was killed by a signal.
  *
- * @param wrap returns the command that starts the given one
- * @param marker variable that is set in the new process
+ * @param wrap wraps the command line in that of a launcher
+ * @param marker environment variable that is set in the new process
  */
 async function restart(
   wrap: (command: readonly string[]) => readonly string[],
@@ -78,7 +82,7 @@ async function restart(
   const env = { ...childEnvironment(), [marker]: "1" };
   const child = spawn(program!, args, { stdio: "inherit", env });
   killAtEnd(child, "process");
-  // The new process must get the chance to save its partial result.
+  // Forward signals, so that the new process can save its partial result.
   const forward = (signal: NodeJS.Signals) => void child.kill(signal);
   for (const signal of SIGNALS) process.on(signal, forward);
   const [code] = await once(child, "exit");
@@ -87,9 +91,9 @@ async function restart(
 }
 
 /**
- * In version 2, a group with processes cannot limit the groups below it, so its processes move to a
- * leaf. That is done only where all of them belong to this command, as in a container or a scope of
- * its own, and never to an entire session.
+ * In cgroup v2, a group that contains processes cannot limit its child groups, so its processes are
+ * moved to a leaf group. This is done only if all of them belong to this command, as in a container
+ * or a dedicated scope, and never for an entire login session.
  */
 function enableMemoryController(): void {
   const parent = findDelegatedGroup();
@@ -102,7 +106,7 @@ function enableMemoryController(): void {
     for (const pid of listProcesses(parent)) moveTo(leaf, pid);
     fs.writeFileSync(path.join(parent, "cgroup.subtree_control"), "+memory");
   } catch {
-    // The caller finds that it still cannot limit memory, and says what would help.
+    // The caller detects that memory still cannot be limited, and reports how to fix that.
   }
 }
 
@@ -114,12 +118,12 @@ function moveTo(group: string, pid: string): void {
   try {
     fs.writeFileSync(path.join(group, "cgroup.procs"), pid);
   } catch (error) {
-    // The process has ended meanwhile.
+    // ESRCH means that the process has exited in the meantime.
     if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }
 }
 
-/** Returns the ids of this process and of all that it descends from. */
+/** Returns the pids of this process and all its ancestors. */
 function listAncestors(): ReadonlySet<string> {
   const pids = new Set<string>();
   for (let pid = String(process.pid); Number(pid) > 0 && !pids.has(pid); pid = readParent(pid)) {
@@ -128,7 +132,7 @@ function listAncestors(): ReadonlySet<string> {
   return pids;
 }
 
-/** Returns "0" where /proc hides the process. */
+/** Returns the parent's pid, or "0" if /proc hides the process. */
 function readParent(pid: string): string {
   try {
     return /^PPid:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? "0";

@@ -1,10 +1,10 @@
-// `--schema`, which prints the JSON Schema of what a command prints with `--json`.
+// `--schema`, which prints the JSON Schema of a command's `--json` output.
 
 import type { Command } from "commander";
 import type { DocumentName, JsonDocument } from "../../reports/model/documents.ts";
 import type { CliContext } from "./context.ts";
 
-/** Ends the parsing as `--help` does, before missing arguments are an error. */
+/** Thrown to stop parsing early, as `--help` does, before missing arguments cause an error. */
 export class SchemaRequest extends Error {
   readonly document: DocumentName;
 
@@ -15,21 +15,24 @@ export class SchemaRequest extends Error {
 }
 
 /**
- * Adds `--schema` to a command with `--json`. A command declares the flag itself if the schema
- * depends on other flags, or is that of a file.
+ * Adds `--schema` to a command that has `--json`. A command declares the flag itself if its schema
+ * depends on other flags, or describes a file.
  *
- * @param name of the command, such as `gate compare`; a test checks that it names a document
+ * @param name the command's name, such as `gate compare`; a test checks that it has a document
+ *        schema
  */
 export function addSchemaFlag(command: Command, name: string): void {
   const flags = command.options.map((option) => option.long);
   if (!flags.includes("--json") || flags.includes("--schema")) return;
-  command.option("--schema", "print the JSON Schema of --json, and nothing else");
+  command.option("--schema", "print the JSON Schema of the --json output, and exit");
   command.on("option:schema", () => {
     throw new SchemaRequest(name as DocumentName);
   });
 }
 
-/** Prints JSON Schema, draft 2020-12. Schemas load on demand, since they slow a command's start. */
+/**
+ * Prints JSON Schema, draft 2020-12. Schemas are loaded on demand, since they slow down startup.
+ */
 export async function printSchema(
   context: CliContext,
   document: DocumentName | JsonDocument,

@@ -1,11 +1,14 @@
-// The fields that name a running cluster, and the certificate for it.
+// The fields that identify a running cluster, and the credentials for connecting to it.
 
 import type { Field } from "./fields.ts";
 
-/** An environment variable, since other users of a machine can see the arguments of a process. */
+/**
+ * The token is passed in an environment variable, since other users of a machine can see a
+ * process's arguments.
+ */
 export const TOKEN_VARIABLE = "RINGBENCH_TOKEN";
 
-/** @param otherwise describes the default in the help */
+/** @param defaultText describes the default in the help */
 export function declareAddressFields(otherwise: string): Field[] {
   return [
     {
@@ -14,7 +17,7 @@ export function declareAddressFields(otherwise: string): Field[] {
     },
     {
       flag: "--tls <ca,cert,key>",
-      text: `PEM files, as \`certs client\` makes them; a token: ${TOKEN_VARIABLE}`,
+      text: `PEM files, as created by \`certs client\`; for a token, set ${TOKEN_VARIABLE}`,
     },
   ];
 }

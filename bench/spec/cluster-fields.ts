@@ -1,5 +1,6 @@
-// The fields for a cluster in this process and for its requests. They mean the same as in an
-// experiment file, which can have more. plan/parse-clusters.ts turns them into clusters.
+// The fields that configure an in-process cluster and its requests. They are a subset of the
+// settings of an experiment file, with the same meanings. plan/parse-clusters.ts turns them into
+// clusters.
 
 import type { TakenSettings } from "./fields.ts";
 

@@ -1,19 +1,18 @@
-// Flags with several values, as `--value 400,1KiB`: one value of each is combined with one of every
-// other.
+// Expands flags with several values, such as `--value 400,1KiB`, into their Cartesian product.
 
 import { parseValues } from "./numbers.ts";
 
 interface Combined<Flags> {
   /** All flags, with one value each. */
   readonly flags: Flags;
-  /** Those that differ between combinations, as they were given. */
+  /** The flags that differ between combinations, with their values as the user wrote them. */
   readonly differing: Readonly<Record<string, string>>;
 }
 
 /**
- * Throws UsageError for a list without a value.
+ * Returns every combination of the listed values. Throws UsageError for an empty list.
  *
- * @param isList whether the commas of a flag are between values
+ * @param isList whether commas in the flag's text separate values
  */
 export function combineFlags<Flags extends object>(
   flags: Flags,

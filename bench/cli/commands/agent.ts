@@ -1,4 +1,4 @@
-// `ringbench agent`: sends load to clusters for runners on other machines.
+// `ringbench agent`: generates load on a cluster on behalf of a runner on another machine.
 
 import { Command } from "commander";
 import type { StartedAgent } from "../../../reports/model/cluster.ts";
@@ -14,10 +14,10 @@ Examples:
   $ ringbench agent --listen 10.0.0.5:7400 --tls ca.pem,a1.pem,a1-key.pem \\
       --cluster-tls ca.pem,alice.pem,alice-key.pem
 
-Then, on the machine that measures:
+Then, on the machine that runs the benchmark:
   $ ringbench run mine.yaml --agents 10.0.0.5:7400,10.0.0.6:7400 --tls ca.pem,bob.pem,bob-key.pem
 
-\`certs node\` creates the files for --tls of the agent, \`certs client\` the others.`;
+\`certs node\` creates the agent's --tls files; \`certs client\` creates the other files.`;
 
 interface AgentFlags {
   readonly listen?: string;
@@ -29,9 +29,12 @@ interface AgentFlags {
 
 export function agentVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("agent")
-    .option("--listen <host:port>", "address for runners; port 0 uses a free one")
-    .option("--tls <ca,cert,key>", "PEM files of the agent; required for other machines")
-    .option("--cluster-tls <ca,cert,key>", "PEM files for clusters; a token: RINGBENCH_TOKEN")
+    .option("--listen <host:port>", "address that runners connect to; port 0 picks a free port")
+    .option("--tls <ca,cert,key>", "the agent's PEM files; required for remote runners")
+    .option(
+      "--cluster-tls <ca,cert,key>",
+      "PEM files for connecting to clusters; for a token, set RINGBENCH_TOKEN",
+    )
     .option("--json", "print the address as one JSON line")
     .option("--until-eof", "exit when standard input is closed")
     .addHelpText("after", EXAMPLE)
@@ -41,8 +44,8 @@ export function agentVerb(context: CliContext, done: (exit: Exit) => void): Comm
 async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
   const { listen = "", tls, clusterTls, json, untilEof } = flags;
   if (!/^[^\s/@]+:\d{1,5}$/.test(listen)) {
-    const what = listen === "" ? "--listen is missing" : `--listen ${listen} is not an address`;
-    throw new UsageError(`${what}: give HOST:PORT, as 127.0.0.1:7400`);
+    const what = listen === "" ? "--listen is required" : `invalid --listen address ${listen}`;
+    throw new UsageError(`${what}: use HOST:PORT, for example 127.0.0.1:7400`);
   }
   if (untilEof === true) endWithInput();
   const { Agent } = await import("../../agents/agent.ts");
@@ -55,7 +58,7 @@ async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
   });
   const { address } = agent;
   const document: StartedAgent = { address, pid: process.pid };
-  context.out(json ? `${JSON.stringify(document)}\n` : `listens at ${address}\n`);
+  context.out(json ? `${JSON.stringify(document)}\n` : `listening on ${address}\n`);
   await new Promise<void>((resolve) => {
     interrupt.signal.addEventListener("abort", () => resolve(), { once: true });
   });

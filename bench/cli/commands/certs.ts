@@ -17,16 +17,16 @@ Examples:
   $ ringbench certs node n1 --hosts 10.0.0.1,n1.example --dir certs
   $ ringbench certs client alice --role write --dir certs
 
-The first command also creates certs/ca.pem, the authority that signs all certificates. Copy it to
+The first command also creates certs/ca.pem, the CA that signs all certificates. Copy it to
 all nodes and clients, and keep ca-key.pem secret. In a node's settings:
   tls: { ca: certs/ca.pem, cert: certs/n1.pem, key: certs/n1-key.pem }
 
-This authority cannot revoke certificates. In production use your own: nodes have
-OU=node, their name as CN and the DNS name node.ringbench, clients OU=read, write or admin.`;
+This CA cannot revoke certificates, so use your own in production. Node certificates need OU=node,
+the node name as CN and the DNS name node.ringbench; client certificates OU=read, write or admin.`;
 
 const DAYS_MAX = 3650;
 const DAY_MS = 86_400_000;
-/** The rights of a private key: only its owner may read it. */
+/** File mode of a private key: only its owner may read it. */
 const SECRET = 0o600;
 
 interface CertsFlags {
@@ -40,14 +40,14 @@ interface CertsFlags {
 export function certsVerb(context: CliContext): Command {
   const verb = new Command("certs").helpCommand(false).addHelpText("after", EXAMPLE);
   const node = new Command("node")
-    .description("a certificate for a node")
-    .argument("<id>", "its name")
-    .requiredOption("--hosts <name,...>", "its host names and IP addresses")
+    .description("create a node certificate")
+    .argument("<id>", "name of the node")
+    .requiredOption("--hosts <name,...>", "host names and IP addresses of the node")
     .action((id: string, flags: CertsFlags) => {
       return make(context, id, NODE_ROLE, parseList("--hosts", flags.hosts!), flags);
     });
   const client = new Command("client")
-    .description("a certificate for a client")
+    .description("create a client certificate")
     .argument("<name>", "name of the client")
     .option("--role <role>", ROLES.join(", "), "write")
     .action((name: string, flags: CertsFlags) => {
@@ -56,9 +56,13 @@ export function certsVerb(context: CliContext): Command {
   for (const command of [node, client]) {
     verb.addCommand(
       command
-        .option("--dir <dir>", "folder of the certificates and the authority", "certs")
-        .option("--days <n>", "validity, at most that of the authority", "365")
-        .option("--authority-days <n>", "validity of the authority, if it is created now", "3650"),
+        .option("--dir <dir>", "folder for the certificates and the CA", "certs")
+        .option("--days <n>", "days of validity, limited by that of the CA", "365")
+        .option(
+          "--authority-days <n>",
+          "days of validity of the CA, if a new one is created",
+          "3650",
+        ),
     );
   }
   return verb;
@@ -80,7 +84,7 @@ async function make(
   const nowMs = wallClockMs();
   const file = (end: string): string => path.join(dir, end);
   const [cert, key] = [file(`${name}.pem`), file(`${name}-key.pem`)];
-  if (fs.existsSync(cert)) throw new UsageError(`${cert} is there already: remove it first`);
+  if (fs.existsSync(cert)) throw new UsageError(`${cert} already exists: remove it first`);
   fs.mkdirSync(dir, { recursive: true });
   if (!fs.existsSync(file("ca.pem"))) {
     const authority = await newAuthority("ringbench", nowMs, authorityDays);
@@ -89,17 +93,17 @@ async function make(
   }
   const authority = { cert: readInput(file("ca.pem")), key: readInput(file("ca-key.pem")) };
   const endMs = endOf(authority.cert);
-  const renewal = "make a new authority in another --dir, and all certificates anew";
+  const renewal = "create a new CA in another --dir, and reissue all certificates";
   if (endMs <= nowMs) {
-    throw new UsageError(`${file("ca.pem")} has ended on ${dayOf(endMs)}: ${renewal}`);
+    throw new UsageError(`${file("ca.pem")} expired on ${dayOf(endMs)}: ${renewal}`);
   }
   const made = await signCredential(authority, { name, role, hosts }, nowMs, days);
   saveFile(key, made.key, SECRET);
   saveFile(cert, made.cert);
   context.out(`${cert}\n${key}\n`);
   if (endMs > nowMs + (days - 1) * DAY_MS) return;
-  const what = `${cert} ends on ${dayOf(endMs)}, before its ${days} days are over`;
-  context.warn(`${what}, as its authority does; for longer, ${renewal}`);
+  const what = `${cert} expires on ${dayOf(endMs)}, sooner than the requested ${days} days`;
+  context.warn(`${what}, because its CA expires then; for a longer validity, ${renewal}`);
 }
 
 function dayOf(ms: number): string {

@@ -1,4 +1,4 @@
-// `ringbench charts RESULT`: the charts of its report as files for a paper.
+// `ringbench charts RESULT`: exports the charts of a result's report as files for use in a paper.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -27,23 +27,27 @@ Examples:
   $ ringbench charts results/values --out paper/
   $ ringbench charts results/values --out paper/ --figure "Write amplification" --width 178mm
 
-Each chart is an SVG, a PDF, and a CSV: line, setting, median, lowest, highest, problem.
-A column of a paper has about 85 mm, a whole page 178 mm.`;
+Each chart is written as SVG, PDF and CSV (line, setting, median, lowest, highest, problem).
+In a two-column paper, a column is about 85 mm wide and the full page 178 mm.`;
 
 interface ChartsFlags {
   readonly out: string;
   readonly width: string;
+  /** Name or title of the metric to chart. */
   readonly figure?: string;
   readonly json?: true;
 }
 
 export function chartsVerb(context: CliContext): Command {
   return new Command("charts")
-    .argument("<result>", "the folder of a result, or its JSON file")
-    .requiredOption("--out <dir>", "folder for the files")
+    .argument("<result>", "a result folder, or its JSON file")
+    .requiredOption("--out <dir>", "output folder")
     .option("--width <mm>", "width of each chart", "85mm")
-    .option("--figure <name>", 'only this metric, by name or title: p99, "Write amplification"')
-    .option("--json", "one JSON document on standard output: the paths of the files")
+    .option(
+      "--figure <name>",
+      'chart only this metric, by name or title: p99, "Write amplification"',
+    )
+    .option("--json", "print the file paths as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((given: string, flags: ChartsFlags) => writeCharts(context, given, flags));
 }
@@ -54,10 +58,10 @@ async function writeCharts(context: CliContext, given: string, flags: ChartsFlag
   const file = resultFile(given);
   const result = parseResult(readInput(file), file);
   const all = reportCharts([result]);
-  // A comparison of two is made by its reader.
+  // Comparison charts are interactive (the reader picks the two sides), so they are not exported.
   const drawable = all.filter(({ kind }) => kind !== "compare");
   if (drawable.length === 0) {
-    throw new UsageError(`${file} has no charts: nothing in it was measured`);
+    throw new UsageError(`${file} has no charts: it contains no measurements`);
   }
   const specs =
     flags.figure === undefined ? drawable : selectCharts(flags.figure, drawable, result);
@@ -80,7 +84,10 @@ async function writeCharts(context: CliContext, given: string, flags: ChartsFlag
   context.out(flags.json ? `${JSON.stringify(document)}\n` : `${paths.join("\n")}\n`);
 }
 
-/** Returns the charts of a metric, with its given name in their ids. Throws UsageError for none. */
+/**
+ * Returns the charts of the metric `name`, with the name appended to their ids. Throws UsageError
+ * if there are none.
+ */
 function selectCharts(name: string, specs: readonly ChartSpec[], result: Result): ChartSpec[] {
   const sweeps = specs.flatMap((spec) => (spec.kind === "sweep" ? [spec] : []));
   const titled = sweeps.flatMap((spec) => {
@@ -93,11 +100,11 @@ function selectCharts(name: string, specs: readonly ChartSpec[], result: Result)
   if (found.length > 0) return found.map((spec) => ({ ...spec, id: `${spec.id}-${suffix}` }));
   const known = METRICS.filter((each) => metricCharts(result, each).length > 0);
   const all = known.map((each) => `${each.name} (${quoted(each.title)})`).join(", ");
-  throw new UsageError(`no chart shows the metric ${quoted(name)}: give one of ${all}`);
+  throw new UsageError(`no chart shows the metric ${quoted(name)}: use one of ${all}`);
 }
 
 function findChartMetric(name: string): Metric | undefined {
-  // Earlier releases had this title.
+  // This was the metric's title in earlier releases.
   if (name === "Operations per second, compacted") return SETTLED_OPS_PER_SEC;
   return METRICS.find(({ title }) => title === name) ?? findMetric(name);
 }

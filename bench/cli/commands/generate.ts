@@ -27,11 +27,11 @@ interface GenerateFlags {
 export function generateVerb(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("generate")
     .requiredOption("--distribution <name>", DISTRIBUTIONS.join(", "))
-    .option("--items <n>", "size of the range", "1000")
-    .option("--count <n>", "draws", "1000000")
-    .option("--seed <n>", "seed of the draws", "1")
+    .option("--items <n>", "number of distinct items", "1000")
+    .option("--count <n>", "number of draws", "1000000")
+    .option("--seed <n>", "random seed", "1")
     .option("--theta <x>", "exponent of zipfian, scrambled and latest (default 0.99)")
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((flags: GenerateFlags) => {
       const distribution = oneOf("distribution", flags.distribution, DISTRIBUTIONS);

@@ -1,4 +1,4 @@
-// `ringbench hlog FILE`: prints the figures of an HdrHistogram interval log.
+// `ringbench hlog FILE`: prints summary statistics of an HdrHistogram interval log.
 
 import { Command } from "commander";
 import { HistogramError } from "../../../reports/hdr/errors.ts";
@@ -30,15 +30,18 @@ interface HlogFlags {
 
 export function hlogVerb(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("hlog")
-    .argument("<file>", "the log")
+    .argument("<file>", "the interval log")
     .option(
       "--from <seconds>",
-      "only intervals that start so long after the log's StartTime, or later",
+      "only intervals that start at least this long after the log's StartTime",
     )
-    .option("--to <seconds>", "only intervals that start so long after it, or earlier")
+    .option(
+      "--to <seconds>",
+      "only intervals that start at most this long after the log's StartTime",
+    )
     .option("--tag <tag>", "only the intervals with this tag")
-    .option("--unit <ns|us|ms>", "unit of the values, which most logs lack")
-    .option("--json", "one JSON document on standard output")
+    .option("--unit <ns|us|ms>", "unit of the values, which most logs do not record")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((file: string, flags: HlogFlags) => {
       const unit = unitOf(flags);
@@ -49,11 +52,11 @@ export function hlogVerb(context: CliContext, _done: (exit: Exit) => void): Comm
       });
       const summary: LogSummary = { ...read, unit: unit ?? read.unit };
       if (read.unit !== null && summary.unit !== read.unit) {
-        const cure = "leave --unit out";
-        throw new UsageError(`${file} says that its values are in ${read.unit}: ${cure}`);
+        const cure = "remove --unit";
+        throw new UsageError(`${file} declares that its values are in ${read.unit}: ${cure}`);
       }
       if (read.beforeStart !== undefined) context.warn(beforeStartLine(read.beforeStart));
-      if (summary.intervals === 0) context.warn("no interval of the log matches");
+      if (summary.intervals === 0) context.warn("no interval in the log matches the filters");
       context.out(flags.json ? `${JSON.stringify(summary)}\n` : textOf(summary));
     });
 }
@@ -64,35 +67,42 @@ function unitOf({ unit }: HlogFlags): string | undefined {
 
 function beforeStartLine(count: number): string {
   const what = count === 1 ? "1 interval" : `${count} intervals`;
-  return `${what} began before the log's start time and ${count === 1 ? "is" : "are"} left out`;
+  return `${what} began before the log's start time and ${count === 1 ? "is" : "are"} excluded`;
 }
 
 function secondsOf(flag: string, text: string): number {
   return parseTimeIn("s", flag, text, { min: 0 });
 }
 
-/** Texts with percentiles that are mistaken for an interval log, and how to get a log instead. */
+/**
+ * Percentile outputs that are often mistaken for an interval log, each with advice for the user.
+ */
 const PERCENTILE_TEXTS = [
   {
     // The header, a row and the footer of HdrHistogram's outputPercentileDistribution, also as CSV.
     pattern:
       /\bValue\W+Percentile\W+TotalCount|^ *[\d.]+[ ,]+0\.0+[ ,]+\d+[ ,]+1\.00\s*$|^#\[Mean +=/m,
-    name: "HdrHistogram's percentile distribution (.hgrm), as wrk2 prints it",
-    fix: "give the log of a HistogramLogWriter (.hlog), or read the percentiles in the file itself",
+    name: "HdrHistogram's percentile distribution (.hgrm), as printed by wrk2",
+    fix:
+      "pass the log of a HistogramLogWriter (.hlog), or read the " +
+      "percentiles directly from the file",
   },
   {
     pattern: /^\[[\w-]+\], \w*PercentileLatency/m,
     name: "YCSB's summary of percentiles",
-    fix: "run YCSB with -p hdrhistogram.fileoutput=true, and give one of its .hdr files",
+    fix: "run YCSB with -p hdrhistogram.fileoutput=true, and pass one of its .hdr files",
   },
   {
     pattern: /^\s*Latency Distribution\b|^Percentiles: P50:/m,
-    name: "a table of percentiles, as wrk and db_bench print it",
-    fix: "read the percentiles in the file itself",
+    name: "a table of percentiles, as printed by wrk and db_bench",
+    fix: "read the percentiles directly from the file",
   },
 ] as const;
 
-/** Adds the file name to a HistogramError, and names the format if it is a known other one. */
+/**
+ * Reads and summarises the log. A HistogramError is rethrown with the file name and, if the file
+ * has another known format, the name of that format.
+ */
 function summaryOf(file: string, filter: LogFilter): LogSummary {
   const text = readInput(file);
   try {
@@ -109,7 +119,7 @@ function textOf(summary: LogSummary): string {
   const start = new Date(summary.startTimeSeconds * 1000).toISOString();
   const lines = [
     `start      ${summary.startTimeSeconds} (${start})`,
-    `unit       ${summary.unit ?? "not in the log: name it with --unit; YCSB writes us"}`,
+    `unit       ${summary.unit ?? "not recorded in the log: set it with --unit (YCSB uses us)"}`,
     `intervals  ${summary.intervals}`,
     `count      ${summary.totalCount}`,
     `mean       ${summary.mean}`,

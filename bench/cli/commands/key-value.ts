@@ -1,4 +1,4 @@
-// `ringbench get|put|delete|scan`: sends single requests to a real cluster.
+// `ringbench get|put|delete|scan`: sends single requests to a running cluster.
 
 import { Command } from "commander";
 import type { ClusterClient, GetResult } from "../../../cluster/client.ts";
@@ -40,7 +40,7 @@ const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
 export function getVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  const command = new Command("get").argument("<key>", "as text");
+  const command = new Command("get").argument("<key>", "UTF-8 text");
   return withFlags(command).action(async (key: string, flags: RequestFlags) => {
     const result = await withClient(context, flags, ({ client, keyspace, options }) =>
       client.get(keyspace, encode(key), options),
@@ -54,13 +54,13 @@ export function getVerb(context: CliContext, done: (exit: Exit) => void): Comman
 
 export function putVerb(context: CliContext): Command {
   const command = new Command("put")
-    .argument("<key>", "as text")
-    .argument("<value>", "as text")
+    .argument("<key>", "UTF-8 text")
+    .argument("<value>", "UTF-8 text")
     .option(
       "--context <text>",
-      "context of an earlier read, as printed by --json; its values are replaced",
+      "causal context of an earlier read, as printed by --json; replaces the values of that read",
     )
-    .option("--blind", "replace nothing: the value becomes a sibling of existing ones");
+    .option("--blind", "write without a context: the value becomes a sibling of existing values");
   return withFlags(command).action((key: string, value: string, flags: RequestFlags) =>
     write(context, key, flags, (asked, seen) =>
       asked.client.put(asked.keyspace, encode(key), encode(value), { ...asked.options, ...seen }),
@@ -70,10 +70,10 @@ export function putVerb(context: CliContext): Command {
 
 export function deleteVerb(context: CliContext): Command {
   const command = new Command("delete")
-    .argument("<key>", "as text")
+    .argument("<key>", "UTF-8 text")
     .option(
       "--context <text>",
-      "context of an earlier read, as printed by --json; its values are deleted",
+      "causal context of an earlier read, as printed by --json; deletes the values of that read",
     );
   return withFlags(command).action((key: string, flags: RequestFlags) =>
     write(context, key, flags, (asked, seen) =>
@@ -84,8 +84,8 @@ export function deleteVerb(context: CliContext): Command {
 
 export function scanVerb(context: CliContext): Command {
   const command = new Command("scan")
-    .option("--from <key>", "the first key (default: of all)")
-    .option("--to <key>", "the end, which is excluded (default: none)")
+    .option("--from <key>", "first key (default: the smallest key)")
+    .option("--to <key>", "end key, exclusive (default: none)")
     .option("--limit <n>", "maximum number of keys", "100");
   return withFlags(command).action((flags: RequestFlags) =>
     withClient(context, flags, async ({ client, keyspace, options }) => {
@@ -108,11 +108,11 @@ export function scanVerb(context: CliContext): Command {
 function withFlags(command: Command): Command {
   return addClusterAddress(command)
     .option("--consistency <level>", `${LEVELS.join(", ")} (default: QUORUM)`)
-    .option("--keyspace <name>", "needed if there are several")
-    .option("--json", "{key, values, context, answeredBy}");
+    .option("--keyspace <name>", "keyspace to use (default: the first)")
+    .option("--json", "print JSON: {key, values, context, answeredBy}");
 }
 
-/** Writes with the current context of the key, unless a flag says otherwise. */
+/** Writes with the key's current causal context, unless `--context` or `--blind` is given. */
 async function write(
   context: CliContext,
   key: string,
@@ -123,7 +123,7 @@ async function write(
   ) => Promise<{ readonly answeredBy: AnsweredBy }>,
 ): Promise<void> {
   if (flags.context !== undefined && flags.blind) {
-    throw new UsageError("--context and --blind contradict each other: give one of them");
+    throw new UsageError("--context cannot be used with --blind: choose one");
   }
   await withClient(context, flags, async (asked) => {
     const { client, keyspace, options, isLinearizable } = asked;

@@ -47,10 +47,10 @@ interface NodeFlags {
 
 export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("node")
-    .option("--config <file>", "its settings, YAML or JSON")
-    .option("--json", "print a JSON line when it serves, and log events as JSON lines")
+    .option("--config <file>", "the node's settings file, YAML or JSON")
+    .option("--json", "print a JSON line once the node is serving, and log events as JSON lines")
     .option("--until-eof", "exit when standard input is closed")
-    .option("--schema", "print the JSON Schema of the settings, and nothing else")
+    .option("--schema", "print the JSON Schema of the settings, and exit")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: NodeFlags) => {
       if (flags.schema) {
@@ -59,7 +59,8 @@ export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Comma
           schema: nodeConfigSchema,
         });
       }
-      if (flags.config === undefined) throw new UsageError("--config is missing: the settings");
+      if (flags.config === undefined)
+        throw new UsageError("--config is required: pass the node's settings file");
       if (flags.untilEof) endWithInput();
       const config = parseNodeConfig(readInput(flags.config), process.env, flags.config);
       done(await run(context, config, flags.json === true));
@@ -101,12 +102,12 @@ async function run(context: CliContext, config: NodeConfig, isJson: boolean): Pr
     throw error;
   });
   if (running === undefined) return Exit.ok;
-  // Written now: a killed node has no orderly exit, and would have to compile again at its next
-  // start.
+  // Flush the compile cache now: a killed node never exits cleanly, and would have to compile again
+  // on its next start.
   flushCompileCache();
   const { cluster, id, dc } = config;
   const line: StartedNode = { id, address: running.address, pid: process.pid, dc, cluster };
-  context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} serves at ${running.address}\n`);
+  context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} is serving at ${running.address}\n`);
   const exit = await ended.promise;
   await running.stop();
   interrupt.close();

@@ -1,4 +1,4 @@
-// `ringbench publish`: adds results to a site, takes them back, and checks contributions.
+// `ringbench publish`: adds results to a site, withdraws them, and checks contributions.
 
 import path from "node:path";
 import { Command } from "commander";
@@ -30,12 +30,13 @@ Examples:
   $ ringbench publish --check site/data/2026-01-31-5f3a9c1e07.json
   $ ringbench publish results/better --to site --corrects 2026-01-31-5f3a9c1e07 --reason "..."
 
-Without results it builds all pages again, or with --check checks all results of the site.
+Without results, it rebuilds all pages or, with --check, checks all results on the site.
 --check exits with 1 if a result is not sound.`;
 
 interface PublishFlags {
   readonly to?: string;
   readonly by?: string;
+  /** Comma-separated stores that the publisher develops, as a conflict of interest. */
   readonly makerOf?: string;
   readonly corrects?: string;
   readonly withdraw?: string;
@@ -46,15 +47,18 @@ interface PublishFlags {
 
 export function publishVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("publish")
-    .argument("[result...]", "folders of results, or their JSON files")
-    .option("--to <dir>", "the site: a folder that any static host serves")
-    .option("--by <name>", "who has measured it (default: anonymous)")
-    .option("--maker-of <store,...>", "the stores in it that you make, separated by commas")
-    .option("--corrects <address>", "the result that this one replaces; needs --reason")
-    .option("--withdraw <address>", "take a result out of the tables; needs --reason")
-    .option("--reason <text>", "why, as its page will say")
-    .option("--check", "say what is wrong with results, and what they lack; writes nothing")
-    .option("--json", "one JSON document on standard output")
+    .argument("[result...]", "result folders, or their JSON files")
+    .option("--to <dir>", "folder of the site, which any static host can serve")
+    .option("--by <name>", "who measured the results (default: anonymous)")
+    .option("--maker-of <store,...>", "declare which of the measured stores you develop")
+    .option(
+      "--corrects <address>",
+      "the published result that this one replaces; requires --reason",
+    )
+    .option("--withdraw <address>", "remove a published result from the tables; requires --reason")
+    .option("--reason <text>", "the reason, shown on the result's page")
+    .option("--check", "report errors and missing information in results, and write nothing")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((given: string[], flags: PublishFlags) => {
       const files = given.map(resultFile);
@@ -67,35 +71,45 @@ function checkFlags(flags: PublishFlags, files: readonly string[]): void {
   const { to, by, makerOf, corrects, withdraw, reason = "", check } = flags;
   const isNotice = (corrects ?? withdraw) !== undefined;
   const mistakes: readonly (readonly [boolean, string])[] = [
-    [to === undefined && !check, "publish needs --to DIR, the folder of the site"],
-    [to === undefined && files.length === 0, "--check needs results, or a site in --to"],
+    [to === undefined && !check, "publish requires --to DIR, the folder of the site"],
+    [to === undefined && files.length === 0, "--check requires results, or a site in --to"],
     [
       check === true && (isNotice || (by ?? makerOf) !== undefined),
-      "--check takes only --to and --json",
+      "--check can only be combined with --to and --json",
     ],
-    [isNotice && reason.trim() === "", "say why with --reason: the page of the result shows it"],
-    [!isNotice && reason !== "", "--reason is for --corrects or --withdraw: add one"],
-    [corrects !== undefined && files.length !== 1, "--corrects needs one result, the new one"],
-    [withdraw !== undefined && files.length > 0, "--withdraw takes no result; --corrects does"],
-    [makerOf !== undefined && files.length === 0, "--maker-of needs a result"],
+    [
+      isNotice && reason.trim() === "",
+      "--corrects and --withdraw require --reason, which is shown on the result's page",
+    ],
+    [!isNotice && reason !== "", "--reason requires --corrects or --withdraw"],
+    [
+      corrects !== undefined && files.length !== 1,
+      "--corrects requires exactly one result, the replacement",
+    ],
+    [
+      withdraw !== undefined && files.length > 0,
+      "--withdraw does not accept a result; use --corrects to replace one",
+    ],
+    [makerOf !== undefined && files.length === 0, "--maker-of requires a result"],
   ];
   const mistake = mistakes.find(([isMade]) => isMade);
   if (mistake !== undefined) throw new UsageError(mistake[1]);
 }
 
-/** Throws UsageError for a folder that is no site. */
+/** Throws UsageError if the folder does not contain a site. */
 function existingSite(dir: string): Site {
   const site = new Site(dir);
   if (!site.isNew) return site;
-  throw new UsageError(`--to ${dir} is no site yet: publish a result there first`);
+  throw new UsageError(`--to ${dir} is not a site yet: publish a result there first`);
 }
 
-/** Problems of one result that are printed. */
+/** Maximum number of problems that are printed per result. */
 const PROBLEMS_MAX = 10;
 
 function checkAll(context: CliContext, given: readonly string[], flags: PublishFlags): Exit {
   const site = flags.to === undefined ? undefined : existingSite(flags.to);
-  // A pull request may bring notices too, which are checked all together.
+  // A pull request may also contain correction or withdrawal notices, which `checkNotices` checks
+  // together.
   const named = given.filter((file) => site === undefined || !file.endsWith(".notice.json"));
   const files = given.length > 0 ? named : site!.addresses().map((each) => site!.fileOf(each));
   const results = [...files.map((file) => check(file, site)), ...checkNotices(site)];
@@ -107,12 +121,10 @@ function checkAll(context: CliContext, given: readonly string[], flags: PublishF
 
 function checkedLines({ file, isSound, problems, missing, whyNotRepeatable }: Checked): string[] {
   const more = problems.length - PROBLEMS_MAX;
-  const repeat = whyNotRepeatable
-    ? `CI must not repeat it: ${whyNotRepeatable}`
-    : "CI may repeat it";
+  const repeat = whyNotRepeatable ? `CI must not rerun it: ${whyNotRepeatable}` : "CI may rerun it";
   return [
     `${file}: ${isSound ? `sound; ${repeat}` : "not sound"}`,
-    ...problems.slice(0, PROBLEMS_MAX).map((text) => `  wrong: ${text}`),
+    ...problems.slice(0, PROBLEMS_MAX).map((text) => `  error: ${text}`),
     ...(more > 0 ? [`  and ${more} more`] : []),
     ...missing.map((text) => `  missing: ${text}`),
   ];
@@ -120,7 +132,7 @@ function checkedLines({ file, isSound, problems, missing, whyNotRepeatable }: Ch
 
 interface Added {
   readonly address: string;
-  /** The text of its file; absent if the site has this run already. */
+  /** The contents of its file; absent if the site already has this run. */
   readonly text?: string;
 }
 
@@ -129,7 +141,7 @@ function publish(context: CliContext, files: readonly string[], flags: PublishFl
   checkFolder("--to", to);
   const taken = corrects ?? withdraw;
   const site = files.length === 0 || taken !== undefined ? existingSite(to) : new Site(to);
-  // Nothing is written before everything is accepted.
+  // Nothing is written until all results are accepted.
   const added = accept(context, files, site, flags);
   return site.update(() => writeSite(context, site, added, flags));
 }
@@ -145,7 +157,10 @@ function writeSite(
   const noticed = taken === undefined ? undefined : noticeTarget(site, taken, added[0]);
   const author = noticed === undefined ? undefined : site.read(noticed)!.publisher.by;
   if (author !== undefined && author !== by) {
-    context.warn(`${noticed} is by ${author}: its page will name ${by ?? "nobody"} for this`);
+    context.warn(
+      `${noticed} was published by ${author}: its page will attribute this notice to ` +
+        `${by ?? "an anonymous author"}`,
+    );
   }
   for (const { address, text } of added) if (text !== undefined) site.add(address, text);
   if (noticed !== undefined) {
@@ -178,7 +193,10 @@ function writeSite(
   return Exit.ok;
 }
 
-/** Throws ReportError for a result that is not sound, and UsageError for an unknown store. */
+/**
+ * Validates the results to publish. Throws ReportError for a result that is not sound, and
+ * UsageError for an unknown store.
+ */
 function accept(
   { warn }: CliContext,
   files: readonly string[],
@@ -196,13 +214,14 @@ function accept(
     const address = addressOf(result);
     const first = contributions.find((each) => addressOf(each.result) === address)!;
     const problems = problemsOf(contribution, site);
-    if (!isSameRun(first.result, result)) problems.push(`it is ${first.file}, with other figures`);
+    if (!isSameRun(first.result, result))
+      problems.push(`it is the same run as ${first.file}, but with different values`);
     if (problems.length > 0) throw unsound(file, problems);
     if (result.partial && flags.corrects !== undefined) {
-      throw new UsageError(`--corrects needs a whole result, and ${file} was interrupted`);
+      throw new UsageError(`--corrects requires a complete result, but ${file} was interrupted`);
     }
     if (first !== contribution || site.read(address) !== undefined) {
-      warn(`${file} is published already, as ${address}: it stays as it is`);
+      warn(`${file} is already published as ${address}: leaving it unchanged`);
       return { address };
     }
     const publisher = contribution.publisher ?? {
@@ -210,23 +229,32 @@ function accept(
       makerOf: made.filter((store) => storesOf(contribution).includes(store)),
       licence: site.settings.licence,
     };
-    for (const gap of gapsOf(result, publisher)) warn(`${file} is accepted, but lacks ${gap}`);
+    for (const gap of gapsOf(result, publisher)) warn(`${file} is accepted, but is missing ${gap}`);
     const text = contribution.publisher ? contribution.text : publishedText(result, publisher);
     const bytes = Buffer.byteLength(text);
     if (bytes > PUBLISHED_BYTES_WANTED) {
-      warn(`${file} has ${result.rows.length} rows, which take ${formatBytes(bytes)} in the site`);
+      warn(
+        `${file} has ${result.rows.length} rows, which take up ${formatBytes(bytes)} on the site`,
+      );
     }
     return { address, text };
   });
 }
 
-/** The address in a name of a page or file. Throws UsageError if it cannot get a notice. */
+/**
+ * Extracts a result's address from the name of its page or file. Throws UsageError if that result
+ * cannot be corrected or withdrawn.
+ */
 function noticeTarget(site: Site, given: string, replacement: Added | undefined): string {
   const address = oneOf("result", path.parse(given).name, site.addresses());
   const notices = site.notices();
-  if (notices.has(address)) throw new UsageError(`${address} is corrected or withdrawn already`);
+  if (notices.has(address))
+    throw new UsageError(`${address} has already been corrected or withdrawn`);
   if (replacement?.address === address || notices.has(replacement?.address ?? "")) {
-    throw new UsageError("--corrects needs another run, one that still stands: measure it again");
+    throw new UsageError(
+      "--corrects requires a different run that is not itself " +
+        "corrected or withdrawn: measure again",
+    );
   }
   return address;
 }

@@ -23,7 +23,7 @@ Examples:
   $ ringbench verify /var/lib/store --json
 
 Works for the folder of a ringbench engine, of a node, or of a cluster with all its nodes. Lists
-every damaged file, with the first damage in it. \`ringbench repair\` salvages the rest, and lists
+every damaged file, with its first corruption. \`ringbench repair\` salvages the rest, and lists
 all losses. Memory use does not depend on the size of the folder.
 Exit code 1 if there is damage.`;
 
@@ -34,10 +34,10 @@ interface VerifyFlags {
 export function verifyVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("verify")
     .argument("[dir]", "the data folder")
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (dir: string | undefined, flags: VerifyFlags) => {
-      if (dir === undefined) throw new UsageError("verify needs <dir>, a data folder");
+      if (dir === undefined) throw new UsageError("verify requires <dir>, a data folder");
       done(await verify(context, dir, flags));
     });
 }
@@ -47,9 +47,9 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
   const display = new ProgressDisplay(context);
   let report: VerifiedFolder;
   try {
-    // There is no share, since some files are read several times.
+    // No progress fraction is shown, since some files are read several times.
     const onProgress = (bytesRead: number, totalBytes: number) => {
-      const text = `read ${formatBytes(bytesRead)}; the folder has ${formatBytes(totalBytes)}`;
+      const text = `read ${formatBytes(bytesRead)}; the folder holds ${formatBytes(totalBytes)}`;
       display.showStatus(text);
     };
     const check = (each: string) => verifyFolder({ dir: each, onProgress });
@@ -70,7 +70,7 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
   };
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(dir, report));
   if (document.clean) return Exit.ok;
-  // The last line of the text already contains the verdict.
+  // Only needed with --json: the text report already ends with the verdict.
   if (flags.json === true) context.warn(`${dir} is ${verdict(report)}`);
   return Exit.bad;
 }
@@ -102,7 +102,7 @@ function storeLine({ dir, engine, clean, recordsChecked }: VerifiedStore): strin
 }
 
 function problemLines({ file, offset, message, cure }: FolderProblem): string[] {
-  return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  cure: ${cure}`];
+  return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  fix: ${cure}`];
 }
 
 function noteLine({ file, message }: FolderNote): string {
@@ -116,7 +116,7 @@ interface VerifiedStore {
   readonly recordsChecked: number;
 }
 
-/** The figures are sums over `stores`, which is absent for a single engine. */
+/** The counts are sums over `stores`, which is absent for a single engine. */
 interface VerifiedFolder extends FolderReport {
   readonly stores?: readonly VerifiedStore[];
 }
@@ -124,7 +124,7 @@ interface VerifiedFolder extends FolderReport {
 /**
  * Checks the folder of a cluster: its ring, and every store of every node.
  *
- * @param check checks the folder of one store; its errors are thrown.
+ * @param check checks the folder of one store; its errors propagate.
  */
 async function verifyCluster(
   dir: string,
@@ -149,7 +149,7 @@ async function verifyCluster(
   }
   const liveRecords = problems.length === 0 ? sum.liveRecords : undefined;
   const checked = mark === undefined ? "all stores" : "the ring and the stores of all nodes";
-  const message = `${checked} were checked; a node checks the rest when it starts`;
+  const message = `${checked} were checked; each node checks its other files when it starts`;
   notes.push({ file: dir, message });
   return {
     engine: mark ?? "cluster",

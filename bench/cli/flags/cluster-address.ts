@@ -1,4 +1,5 @@
-// `--cluster`: the addresses of a running cluster. Only commands that connect to one load gRPC.
+// `--cluster`: the addresses of a running cluster. This is separate from cluster-connection.ts so
+// that only commands that connect to a cluster load gRPC.
 
 import type { Command } from "commander";
 import { declareAddressFields } from "../../spec/address-fields.ts";
@@ -21,7 +22,7 @@ export function addClusterAddress(command: Command): Command {
 export function addressesOf({
   cluster = process.env[CLUSTER_VARIABLE] ?? "",
 }: AddressFlags): string[] {
-  return addressesIn("--cluster", cluster, "HOST:PORT of a node, as `cluster up` prints it");
+  return addressesIn("--cluster", cluster, "the HOST:PORT of a node, as printed by `cluster up`");
 }
 
 /** Parses a list of addresses. @throws UsageError */
@@ -29,6 +30,6 @@ export function addressesIn(flag: string, list: string, wanted = "HOST:PORT"): s
   const addresses = list.split(",").map((part) => part.trim());
   const wrong = addresses.find((address) => !NODE_ADDRESS.test(address));
   if (wrong === undefined) return addresses;
-  const what = wrong === "" ? `${flag} is missing` : `${flag} ${wrong} is not an address`;
-  throw new UsageError(`${what}: give ${wanted}`);
+  const what = wrong === "" ? `${flag} is missing an address` : `invalid ${flag} address ${wrong}`;
+  throw new UsageError(`${what}: use ${wanted}`);
 }

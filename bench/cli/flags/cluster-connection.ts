@@ -1,4 +1,4 @@
-// Connects to a running cluster as the flags of `cluster-address.ts` say.
+// Connects to a running cluster, using the flags defined in `cluster-address.ts`.
 
 import { ChannelCredentials } from "@grpc/grpc-js";
 import { clientCredentials, type Identity } from "../../../cluster/transport/grpc/access.ts";
@@ -14,7 +14,7 @@ import { UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { type AddressFlags, addressesOf } from "./cluster-address.ts";
 
-/** @throws UsageError */
+/** Reads the client credentials from `--tls` and the token variable. @throws UsageError */
 export function credentialsOf({ tls }: AddressFlags) {
   const token = process.env[TOKEN_VARIABLE];
   const given = token === undefined ? {} : { token };
@@ -25,7 +25,8 @@ export function credentialsOf({ tls }: AddressFlags) {
 /** Reads the files of `--tls`. @throws UsageError */
 export function identityOf(tls: string): Identity {
   const files = tls.split(",");
-  if (files.length !== 3) throw new UsageError(`--tls ${tls}: give three files, ca,cert,key`);
+  if (files.length !== 3)
+    throw new UsageError(`--tls requires three files (ca,cert,key), got ${tls}`);
   const [ca, cert, key] = files.map((file) => readInput(file));
   return { ca: ca!, cert: cert!, key: key! };
 }

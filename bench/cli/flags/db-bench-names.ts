@@ -1,18 +1,20 @@
-// Advice for a pasted db_bench command: what its flags are called here.
+// Advice for a pasted db_bench command: the ringbench equivalents of its flags.
 //
 // The names and their meanings are from `db_bench --help` of RocksDB 7.8.
 
 import type { Command } from "commander";
 import { COUNT_FLAGS, isInteger } from "../../methods/engines/db-bench-names.ts";
 
-/** Our replacement for each flag, which begins with a flag of ours; null if there is none. */
+/**
+ * The replacement for each db_bench flag, starting with a ringbench flag; null if there is none.
+ */
 const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
   Object.entries({
     num: "--records",
     reads: "--operations",
     writes: "--operations",
     deletes: "--operations",
-    duration: "--time (with a unit, as 60s)",
+    duration: "--time (with a unit, such as 60s)",
     threads: "--clients",
     benchmarks: "--benchmarks",
     seed: "--seed",
@@ -26,8 +28,8 @@ const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
     disable_wal: "--durability memory",
     use_direct_reads: "--cold (which empties the page cache, but does not bypass it)",
     batch_size: "--benchmarks fillbatch (1,000 puts per batch)",
-    readwritepercent: "--property readproportion=P (of benchmark mix in --suite patterns)",
-    seek_nexts: "--property scanlength=N (of benchmark mix in --suite patterns)",
+    readwritepercent: "--property readproportion=P (for the mix benchmark of --suite patterns)",
+    seek_nexts: "--property scanlength=N (for the mix benchmark of --suite patterns)",
     benchmark_read_rate_limit: "--rate",
     benchmark_write_rate_limit: "--write-rate (in puts per second, not bytes)",
     histogram: "--histogram (without a value)",
@@ -46,7 +48,7 @@ const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
     max_bytes_for_level_base: "--setting lsm.levelBaseBytes=N",
     max_bytes_for_level_multiplier: "--setting lsm.sizeRatio=N",
     min_blob_size: "--setting lsm.largeValueBytes=N",
-    // The remaining flags of db_bench are recognized by their underscores.
+    // Flags without an equivalent. Those that contain an underscore need not be listed.
     readonly: null,
     subcompactions: null,
     memtablerep: null,
@@ -60,7 +62,10 @@ const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
 
 const OFF = /^(?:0|f|false|n|no)$/i;
 
-/** Values that ask for what we do anyway; the replacement would ask for the opposite. */
+/**
+ * Values that match ringbench's default behaviour, for which the replacement flag would do the
+ * opposite.
+ */
 const DEFAULT_VALUES: ReadonlyMap<string, RegExp> = new Map(
   Object.entries({
     use_existing_db: OFF,
@@ -81,8 +86,8 @@ const DEFAULT_VALUES: ReadonlyMap<string, RegExp> = new Map(
 );
 
 /**
- * Translates all flags of db_bench in a command line at once, since a pasted one has many. Returns
- * undefined if the flag that the parser refused is not one of them.
+ * Translates all db_bench flags in a command line at once, since a pasted command usually has many.
+ * Returns undefined if the flag that the parser rejected is not a db_bench flag.
  */
 export function explainDbBenchFlags(
   command: Command,
@@ -93,7 +98,8 @@ export function explainDbBenchFlags(
   const replacements = new Map<string, string | null>();
   const needless = new Set<string>();
   for (const [i, arg] of args.entries()) {
-    // db_bench parses with gflags, which takes one dash or two, and "-" for "_" in a name.
+    // db_bench parses flags with gflags, which accepts one or two dashes, and "-" for "_" in a
+    // name.
     const [, flag = "", typed = "", value] = /^(--?([a-z][\w-]*))(?:=(.*))?$/is.exec(arg) ?? [];
     const name = typed.replaceAll("-", "_");
     const option = command.options.find(({ long }) => long === flag);
@@ -114,7 +120,7 @@ export function explainDbBenchFlags(
     return ours === null ? [] : [`replace ${flag} with ${ours}`];
   });
   const lacking = [...replacements].filter(([, ours]) => ours === null).map(([flag]) => flag);
-  if (lacking.length > 0) steps.push(`leave out ${lacking.join(", ")} (no equivalent)`);
-  if (needless.size > 0) steps.push(`leave out ${[...needless].join(", ")} (not needed here)`);
-  return `in a command from db_bench, ${steps.join("; ")}`;
+  if (lacking.length > 0) steps.push(`remove ${lacking.join(", ")} (no equivalent)`);
+  if (needless.size > 0) steps.push(`remove ${[...needless].join(", ")} (not needed here)`);
+  return `to convert a db_bench command, ${steps.join("; ")}`;
 }

@@ -34,7 +34,7 @@ export class RepeatedFlags {
     }
   }
 
-  /** Returns one line for each flag, or name in a pair, of which a value was overridden. */
+  /** Returns one line for each flag, or name in a `name=value` pair, whose value was overridden. */
   notes(): string[] {
     return [...this.#values].flatMap(([option, values]) => describeOverrides(option, values));
   }
@@ -43,7 +43,7 @@ export class RepeatedFlags {
     return [...this.#values.values()].some((values) => values.length > 1);
   }
 
-  /** Returns equivalent arguments in which only flags that collect by themselves are repeated. */
+  /** Returns equivalent arguments in which only the flags with their own collector are repeated. */
   toArgs(): string[] {
     return [...this.#values].flatMap(([option, values]) => {
       const flag = spell(option);
@@ -58,7 +58,7 @@ export class RepeatedFlags {
  * Merges the repeated flags in the arguments for another process, which may be an older ringbench
  * that keeps only the last value. Returns `args` itself if nothing is repeated.
  *
- * @param command an unused instance of the command that will get the arguments
+ * @param command an unused instance of the command that will receive the arguments
  */
 export function mergeRepeatedFlags(
   command: Command,
@@ -71,7 +71,7 @@ export function mergeRepeatedFlags(
     if (!repeated.hasRepeats()) return { args, notes: [] };
     return { args: [...operands, ...repeated.toArgs(), ...unknown], notes: repeated.notes() };
   } catch (error) {
-    // The process that gets the arguments reports what is wrong with them.
+    // Invalid arguments are reported by the process that receives them.
     if (error instanceof CommanderError) return { args, notes: [] };
     throw error;
   }
@@ -86,7 +86,7 @@ function isSet(option: Option): boolean {
 }
 
 function joinSet(option: Option, values: readonly string[]): string {
-  // Benchmarks are a sequence, in which one may run again: readrandom, compact, readrandom.
+  // Benchmarks are a sequence that may have duplicates: readrandom, compact, readrandom.
   if (option.long === "--benchmarks") return values.join(",");
   const members: string[] = [];
   for (const value of values) {
@@ -100,7 +100,7 @@ function joinSet(option: Option, values: readonly string[]): string {
 function describeOverrides(option: Option, values: readonly string[]): string[] {
   const flag = spell(option);
   if (option.flags.endsWith("<name=value>")) {
-    // The values are not printed, since those of the environment may be secrets.
+    // The values are not printed, since environment variables may hold secrets.
     const byName = Map.groupBy(new Set(values), (pair) => pair.split("=")[0]!.trim());
     const names = [...byName].filter(([, pairs]) => pairs.length > 1).map(([name]) => name);
     return names.map((name) => `${flag} sets ${name} more than once; the last value is used`);

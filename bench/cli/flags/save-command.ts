@@ -1,15 +1,18 @@
-// `--save`, whose file has a parser that is loaded for those who give it.
+// Implements `--save`. The YAML library is loaded only when the flag is used.
 
 import type { Command } from "commander";
 import type { CliContext } from "../context.ts";
 import { verbOf } from "../program.ts";
 import { savedFlags } from "./given-flags.ts";
 
-/** Writes the command for `run`. Rejects with UsageError if the file is something else. */
+/**
+ * Writes the command to a file that `run` can execute. Rejects with UsageError if the file exists
+ * and holds something else.
+ */
 export async function saveCommand(context: CliContext, command: Command): Promise<void> {
   const { save: file } = command.opts<{ readonly save?: string }>();
   if (file === undefined) return;
   const { writeCommand } = await import("./saved-command.ts");
   writeCommand(file, verbOf(command), savedFlags(command));
-  context.warn(`saved in ${file}`);
+  context.warn(`saved to ${file}`);
 }

@@ -1,4 +1,4 @@
-// A command as an experiment file, which `run` repeats: its verb, and its flags by their names.
+// A command saved as an experiment file for `run`: the command name, and its flags by name.
 //
 //   engines:
 //     engines: [lsm, hashlog]
@@ -20,7 +20,7 @@ import { asInHelp, flagsOf, type Given, isRepeatable } from "./given-flags.ts";
 type Verb = keyof typeof SAVED;
 
 export class SavedCommand {
-  /** As in `ringbench ycsb load`. */
+  /** The command's name, such as `ycsb load`. */
   readonly verb: Verb;
   readonly #file: string;
   readonly #source: Source;
@@ -40,15 +40,17 @@ export class SavedCommand {
   }
 
   /**
-   * Undefined for a file with something else. Throws UsageError for wrong settings.
+   * Returns undefined if the file does not contain a saved command. Throws UsageError for invalid
+   * settings.
    *
-   * @param by the command that was given the file; its own flags win over those of the file
+   * @param by the command that received the file; its own flags override those in the file
    */
   static read(file: string, by?: Command): SavedCommand | undefined {
     if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
     let source: Source;
     try {
-      // Flags are words, so that 010 is not eight and the engine null has its name.
+      // The failsafe schema reads all values as strings, so 010 is not octal and the engine name
+      // null is not a null value.
       source = new Source(readInput(file), "failsafe");
     } catch {
       return undefined;
@@ -56,17 +58,18 @@ export class SavedCommand {
     return SavedCommand.in(file, source, by === undefined ? [] : flagsOf(by));
   }
 
-  /** As `read`, for a file that was read. @param over flags that win over those of the file */
+  /** Like `read`, for a file that is already parsed. `over` overrides the flags in the file. */
   static in(file: string, source: Source, over: Given): SavedCommand | undefined {
     const data = source.data as Readonly<Record<string, unknown>> | null;
-    // A list of engines is a mistake in an experiment, whose setting is `engine`.
+    // `engines` with a list is not a saved command, but a misspelling of an experiment's `engine`
+    // setting.
     const verb = (Object.keys(SAVED) as Verb[]).find((name) => {
       return data?.[name] instanceof Object && !Array.isArray(data[name]);
     });
     return verb && new SavedCommand(file, source, verb, over);
   }
 
-  /** The flags and arguments as words for the command. */
+  /** Converts the saved flags and arguments to command-line arguments. */
   wordsFor({ options, registeredArguments }: Command): string[] {
     const optionOf = (name: string) => {
       return options.find((each) => each.name() === name || each.attributeName() === name);
@@ -93,13 +96,13 @@ export class SavedCommand {
     return behind.length === 0 ? words : [...words, "--", ...behind];
   }
 
-  /** Puts the place of a flag before a message that names it. */
+  /** Prefixes a message that mentions a flag with that flag's position in the file. */
   locate(message: string): string {
     const flags = [...message.matchAll(/(?<!\w)--?(\w[\w-]*)/g)].map(([, name]) => name);
     const [named] = this.#given.find(([name]) => flags.includes(name)) ?? [];
     if (named === undefined) {
       const isOver = this.#over.some(([name]) => flags.includes(name));
-      return isOver ? `${this.#file} is for ${this.verb}: ${message}` : message;
+      return isOver ? `${this.#file} is a saved ${this.verb} command: ${message}` : message;
     }
     const { line, column } = this.#source.positionOf([this.verb], named);
     return `${this.#file}:${line}:${column}: ${message}`;
@@ -107,13 +110,16 @@ export class SavedCommand {
 }
 
 /**
- * Writes a command over an earlier one of the same verb only. Throws UsageError otherwise.
+ * Writes a command to a file. An existing file is overwritten only if it holds a saved command of
+ * the same name; otherwise throws UsageError.
  *
- * @param comment stands at the top, with a line for each sentence
+ * @param comment written at the top of the file, one sentence per line
  */
 export function writeCommand(file: string, verb: string, flags: FileSpec, comment = ""): void {
   if (fs.existsSync(file) && SavedCommand.read(file)?.verb !== verb) {
-    throw new UsageError(`--save ${file}: it exists, and holds no ${verb}: name another`);
+    throw new UsageError(
+      `--save ${file}: the file exists, and is not a saved ${verb} command: choose another file`,
+    );
   }
   const document = new Document({ [verb]: flags }, { schema: "failsafe" });
   document.commentBefore = comment && ` ${comment.replaceAll(". ", ".\n ")}`;

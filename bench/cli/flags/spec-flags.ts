@@ -6,7 +6,7 @@ import { type Field, type Spec, specName } from "../../spec/fields.ts";
 export const DRY_RUN = ["--dry-run", "print the plan and an estimate of its duration"] as const;
 export const KEEP = [
   "--keep <dir>",
-  "keep the filled stores there, and reuse matching ones",
+  "keep the loaded stores in this folder, and reuse matching ones",
 ] as const;
 export const SAVE = ["--save <file>", "save the command as an experiment file"] as const;
 
@@ -25,7 +25,10 @@ export function addFields(command: Command, fields: readonly Field[]): Command {
   return command;
 }
 
-/** Returns the fields that the command line has, without defaults. Its order is that of factors. */
+/**
+ * Returns the fields set on the command line, without defaults. They keep the command line's order,
+ * which determines the order of the factors in a sweep.
+ */
 export function readSpec(command: Command, fields: readonly Field[]): Spec {
   const names = fields.map(specName);
   const given = Object.keys(command.opts()).filter((name) => {

@@ -1,4 +1,4 @@
-// Advice for a pasted YCSB command: what its bindings and flags are called here.
+// Advice for a pasted YCSB command: the ringbench equivalents of its bindings and flags.
 //
 // The launcher bin/ycsb of github.com/brianfrankcooper/YCSB lists the bindings and the flags. It
 // takes `COMMAND BINDING [FLAGS]`, and passes the binding's class to the Java client as `-db`.
@@ -8,7 +8,7 @@ import { quoted } from "../../../workloads/nearest.ts";
 import { PRESETS } from "../../../workloads/ycsb/presets.ts";
 
 interface Binding {
-  /** Matches its name, its Java class, and the prefix of its properties. */
+  /** Matches the binding's name, its Java class, and the prefix of its properties. */
   readonly name: RegExp;
   readonly flags: string;
 }
@@ -33,12 +33,13 @@ const ANY_STORE = "--store ADDRESS for a database, or --engine NAME for an embed
 
 /** Explains a binding, given by its name (`ycsb load redis`) or by its class (`-db CLASS`). */
 export function explainBinding(given: string): string {
-  if (PRESETS.some(({ name }) => name === given)) return `a workload is named as --preset ${given}`;
+  if (PRESETS.some(({ name }) => name === given))
+    return `to select a workload, use --preset ${given}`;
   const own = engineNames().includes(given) ? `--engine ${given} --dir DIR` : undefined;
   const flags = BINDINGS.find(({ name }) => name.test(given))?.flags ?? own;
-  if (flags !== undefined) return `ringbench has flags instead of YCSB's bindings: use ${flags}`;
-  const what = `ringbench has no equivalent of a YCSB binding ${quoted(given)}`;
-  return `${what}: give ${ANY_STORE}, or write an adapter (docs/own-store.md)`;
+  if (flags !== undefined) return `ringbench uses flags instead of YCSB's bindings: use ${flags}`;
+  const what = `ringbench has no equivalent of the YCSB binding ${quoted(given)}`;
+  return `${what}: use ${ANY_STORE}, or write an adapter (docs/own-store.md)`;
 }
 
 /** Properties of the Cassandra and JDBC bindings that do not begin with the binding's name. */
@@ -51,14 +52,14 @@ export function explainBindingProperty(property: string): string | undefined {
   const flags = known ?? (CONNECTION.test(property) ? "--store ADDRESS" : undefined);
   if (flags === undefined) return undefined;
   if (property.endsWith("consistencylevel")) {
-    return `property ${quoted(property)} is --read-level or --write-level here`;
+    return `property ${quoted(property)} is not supported: use --read-level or --write-level`;
   }
   // The text is the same for all properties of a binding, so that it can be printed once.
   const which = known === undefined ? "hosts, port and db.*" : `${prefix}.*`;
-  return `the properties ${which} are for a binding of YCSB: leave them out, and use ${flags}`;
+  return `the properties ${which} configure a YCSB binding: remove them, and use ${flags}`;
 }
 
-const NO_JAVA = "it configures YCSB's Java process, and has no equivalent: leave it out";
+const NO_JAVA = "it configures YCSB's Java process, and has no equivalent: remove it";
 const PHASES = "YCSB's phases are `ringbench ycsb load` and `ringbench ycsb run`";
 
 /** These flags, named without dashes, do not exist in `ringbench ycsb`. */
@@ -79,7 +80,7 @@ const FLAGS_IN_YCSB: ReadonlyMap<string, string> = new Map(
   }),
 );
 
-/** Our flags for YCSB's flags and properties, in the commands other than `ycsb`. */
+/** The ringbench flags that replace YCSB's flags and properties in commands other than `ycsb`. */
 const FLAGS_ELSEWHERE: ReadonlyMap<string, string> = new Map(
   Object.entries({
     target: "--rate",
@@ -93,7 +94,7 @@ const FLAGS_ELSEWHERE: ReadonlyMap<string, string> = new Map(
 /**
  * Returns advice for an unknown flag that comes from YCSB, and undefined for any other.
  *
- * @param commandName as `engines` or `ycsb run`
+ * @param commandName such as `engines` or `ycsb run`
  * @param known the flags of that command
  */
 export function explainYcsbFlag(
@@ -104,15 +105,15 @@ export function explainYcsbFlag(
   const name = flag.replace(/^--?/, "");
   if (commandName.startsWith("ycsb")) return FLAGS_IN_YCSB.get(name);
   const ours = FLAGS_ELSEWHERE.get(name);
-  if (ours !== undefined && known.includes(ours)) return `YCSB's ${name} is ${ours} here`;
+  if (ours !== undefined && known.includes(ours)) return `use ${ours} instead of YCSB's ${name}`;
   const isMeasuring = ["ringbench", "engines", "run"].includes(commandName);
   if (!isMeasuring || !["-P", "-p", "-s", "-load"].includes(flag)) return undefined;
-  return `it is a flag of YCSB, and ${PHASES}`;
+  return `it is a YCSB flag, and ${PHASES}`;
 }
 
 /** Returns advice for an unknown subcommand that comes from YCSB, and undefined for any other. */
 export function explainYcsbCommand(commandName: string, given: string): string | undefined {
   if (commandName === "ringbench" && given === "load") return PHASES;
   if (commandName !== "ycsb" || given !== "shell") return undefined;
-  return "YCSB's shell has no equivalent; `ringbench get`, `put` and `scan` work on a cluster";
+  return "YCSB's shell has no equivalent; for a cluster, use `ringbench get`, `put` and `scan`";
 }

@@ -1,4 +1,4 @@
-// The claims of a result for the terminal, and the exit code that they lead to.
+// Formats the claims of a result for the terminal, and derives the exit code from their verdicts.
 
 import {
   describeAgreement,
@@ -19,7 +19,9 @@ export function claimsExit({ claims = [] }: Result): Exit {
   return verdicts.includes("undecided") ? Exit.cannotTell : Exit.ok;
 }
 
-/** Returns the lines of the comparison with the original, if there is one, and of the claims. */
+/**
+ * Returns the lines that compare a rerun with the original result, if any, followed by the claims.
+ */
 export function claimsTable(result: Result): string[] {
   return [...formatAgreement(result), ...formatClaims(result)];
 }
@@ -37,7 +39,7 @@ function formatClaims({ claims = [] }: Result): string[] {
   return [...rows, "", claimsSummary(claims), ""];
 }
 
-/** Prints them, unless the output is for programs, and returns the exit code that they lead to. */
+/** Prints the claims, unless the output is JSON, and returns the exit code for their verdicts. */
 export function sayClaims(
   context: CliContext,
   result: Result,

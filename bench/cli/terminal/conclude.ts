@@ -1,4 +1,4 @@
-// Prints the result of a measuring command, and returns its exit code.
+// Prints the result of a benchmark command, and returns its exit code.
 
 import { computedTables, measuredOf } from "../../../reports/analysis/computed.ts";
 import { coresLines, isTooShort } from "../../../reports/analysis/cores.ts";
@@ -42,7 +42,7 @@ interface PrintOptions {
   /** Whether every requested engine is optional and not installed. */
   readonly isAllAbsent: boolean;
   readonly json: boolean;
-  /** Whether to print the latencies of each row below the table. */
+  /** Whether to print the latency histogram of each row below the table. */
   readonly histogram?: boolean;
   /** Lines of advice below the table; the default is none. */
   readonly advice?: readonly string[];
@@ -62,11 +62,11 @@ export function printResult(
   }
   const hasReason = failures.length > 0 || isInterrupted || isAllAbsent;
   if (result.rows.length > 0 || hasReason) return claimsExit(result);
-  context.warn("nothing was run: there is no row, and so no answer");
+  context.warn("nothing was run, so there is no result");
   return Exit.cannotTell;
 }
 
-// Tables for the terminal: one per benchmark, followed by the verdict
+// Tables for the terminal: one per benchmark, followed by the verdict.
 
 const RATE_HEAD = ["engine", "runs", "ops/s", "range"];
 const LATENCY_HEAD = ["p50", "p99", "p99.9", "max", "errors"];
@@ -84,11 +84,16 @@ function resultTable(whole: Result): string {
     return `${oneLine(`${set.title} (${set.conditions})`)}\n${setTable(set)}\n`;
   });
   const leftOut = leftOutWords(subjects);
-  const clusters = leftOut === "" ? [] : [`Each cluster: ${leftOut}`, ""];
+  const clusters = leftOut === "" ? [] : [`Settings of all clusters: ${leftOut}`, ""];
   const open = result.rows.some((row) => row.loop.kind === "open");
-  const clock = open ? ["Latencies are response times: from when an operation was due.", ""] : [];
+  const clock = open
+    ? ["Latencies are response times, measured from each operation's intended start.", ""]
+    : [];
   const judged = judgements(result).flatMap(({ name, text, example }) => {
-    return [oneLine(`Judged ${name}. ${text}`), ...example.map((line) => `  ${oneLine(line)}`)];
+    return [
+      oneLine(`Consistency check of ${name}. ${text}`),
+      ...example.map((line) => `  ${oneLine(line)}`),
+    ];
   });
   const doubts = reportWarnings([result], labels).map((text) => `Note: ${oneLine(text)}`);
   const gap = judged.length + doubts.length > 0 ? [""] : [];
@@ -111,7 +116,7 @@ function resultTable(whole: Result): string {
   return plainSpaces(parts);
 }
 
-/** Tables do not wrap, and users search for plain spaces. */
+/** Replaces narrow no-break spaces: tables do not wrap, and users search for plain spaces. */
 function plainSpaces(lines: readonly string[]): string {
   return lines.join("\n").replaceAll("\u202f", " ");
 }
@@ -142,24 +147,27 @@ function setTable(set: ComparisonSet): string {
   return [head, ...withStats].join("\n");
 }
 
-/** Acknowledged writes that the store lost, over all repeats. */
+/** Counts the acknowledged writes that the store lost, over all repeats. */
 function goneOf(rows: readonly Row[]): number {
   return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
 }
 
-/** Stale reads over all repeats; "" when none were judged. */
+/** Formats the fraction of stale reads over all repeats; "" if no reads were checked. */
 function staleText(rows: readonly Row[]): string {
   const reads = rows.reduce((sum, { staleness }) => sum + (staleness?.reads ?? 0), 0);
   const stale = rows.reduce((sum, { staleness }) => sum + (staleness?.staleReads ?? 0), 0);
   return reads === 0 ? "" : formatPercent(stale / reads);
 }
 
-/** Latency by the clock of the row; undefined without latencies or when all operations failed. */
+/**
+ * Returns the row's primary latency (response time in an open loop, otherwise service time);
+ * undefined if none was recorded or all operations failed.
+ */
 function latencyOf(row: Row): Row["latencyNs"] {
   return isAllFailed(row) ? undefined : row.latencyNs;
 }
 
-/** Figures are medians over the runs, as in the report. */
+/** Values are medians over the runs, as in the report. */
 function rateCells(group: Group, ranking: Metric): string[] {
   const rates = spread(group.rows.map(rateOf));
   const marks = [

@@ -8,7 +8,7 @@ const LINE = "-".repeat(66);
 /** One # per 5 %, as in db_bench. */
 const MARKS = 20;
 
-/** The histograms of all rows; empty without latencies. */
+/** Formats the histograms of all rows; returns "" if no latencies were recorded. */
 export function histogramText(result: Result): string {
   return result.rows.flatMap((row) => latencyBuckets(row).map((one) => blockOf(row, one))).join("");
 }

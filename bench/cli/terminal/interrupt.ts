@@ -1,5 +1,5 @@
-// Handles Ctrl-C: the first one finishes the current work and gives a partial result, the second
-// ends the process at once. SIGTERM and SIGHUP are treated the same.
+// Handles Ctrl-C: the first interrupt finishes the current work and yields a partial result, and
+// the second ends the process immediately. SIGTERM and SIGHUP are treated the same.
 //
 // One interrupt may arrive as several signals: `timeout` signals its child and then the whole
 // group, a terminal signals the group, and npm forwards what it receives. Signals within
@@ -40,7 +40,7 @@ export class Interrupt {
     return this.#controller.signal;
   }
 
-  /** Leaves the signals to others while `work` runs. */
+  /** Removes the signal handlers while `work` runs, so that other code can handle the signals. */
   async suspend<T>(work: () => Promise<T>): Promise<T> {
     this.close();
     try {
@@ -59,7 +59,7 @@ export class Interrupt {
     const nowNs = this.#options.clock.now();
     if (!this.#controller.signal.aborted) {
       this.#firstNs = nowNs;
-      const how = "another Ctrl-C, after a second or more, exits at once";
+      const how = "press Ctrl-C again, after at least a second, to exit immediately";
       this.#options.warn(`interrupted: finishing the current step; ${how}`);
       this.#controller.abort();
     } else if (nowNs - this.#firstNs >= SAME_WISH_NS) {

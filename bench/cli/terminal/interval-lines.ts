@@ -6,10 +6,10 @@ import type { Progress } from "../../measure/progress.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import type { ProgressDisplay } from "./progress-display.ts";
 
-/** Progress arrives every 100 ms, so a line may be up to half of that early. */
+/** Progress arrives every 100 ms, so a line may be printed up to 50 ms early. */
 const SLACK_NS = 5e7;
 
-/** The state of a phase at its last line. */
+/** The counters of a phase when its last line was printed. */
 interface Printed {
   readonly label: string;
   readonly finished: number;

@@ -1,5 +1,5 @@
-// Connects a benchmark to the terminal: Ctrl-C becomes its signal, its events become progress, and
-// its outcome becomes text and an exit code.
+// Connects a benchmark to the terminal: Ctrl-C aborts it, its events are shown as progress, and its
+// outcome is converted to text and an exit code.
 
 import type { Command } from "commander";
 import { formatCommand } from "../../../reports/text/format.ts";
@@ -20,31 +20,33 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
   /** The folder for the report; undefined for none. */
   readonly out: string | undefined;
   /**
-   * @param terminal prints above the progress, for answers that come while others are measured
-   * @param save handles `--save` at once, instead of after the preparation
+   * @param terminal prints above the progress bar, for results that are ready while the benchmark
+   *        is still running
+   * @param save handles `--save` immediately, instead of after the preparation
    */
   prepare(
     session: Session,
     terminal: CliContext,
     save: () => Promise<void>,
   ): ReturnType<Method<Details>>;
-  /** Receives each event after the display has. */
+  /** Receives each event after the display has processed it. */
   onEvent?(event: BenchEvent, display: ProgressDisplay): void;
   /**
-   * Prints the outcome. Returns the exit code of its verdict, which counts if nothing has failed.
+   * Prints the outcome. Returns the exit code of its verdict, which is used unless something
+   * failed.
    */
   print(outcome: Outcome<Details>): Exit | Promise<Exit>;
-  /** Whether the verdict counts even if rows have failed. Default: false. */
+  /** Whether the verdict determines the exit code even if rows have failed. Default: false. */
   readonly allowsFailedRows?: boolean;
   /**
-   * Whether the path of the report goes to standard output, unless that is JSON. Default: false.
+   * Whether to print the report's path to standard output (never with `--json`). Default: false.
    */
   readonly printsReportPath?: boolean;
-  /** The arguments that continue an interrupted benchmark. Default: those of this command. */
+  /** The arguments that resume an interrupted benchmark. Default: those of this command. */
   readonly resumeArgs?: readonly string[];
 }
 
-/** Ends a command that has started itself again, with the exit code of the new process. */
+/** Thrown to end a command that has restarted itself; carries the exit code of the new process. */
 class Restarted extends Error {
   readonly exit: Exit;
 
@@ -54,7 +56,10 @@ class Restarted extends Error {
   }
 }
 
-/** Handles the flags `--dry-run`, `--save` and `--json` of the command, where it has them. */
+/**
+ * Runs a benchmark command. Also handles `--dry-run`, `--save` and `--json`, if the command has
+ * them.
+ */
 export async function runMeasuringCommand<Details>(
   context: CliContext,
   command: Command,
@@ -79,7 +84,7 @@ export async function runMeasuringCommand<Details>(
     },
     allowMemoryLimits: async () => {
       const { allowLimits } = await import("../memory-limits.ts");
-      // A new process handles the interrupts itself.
+      // A restarted process handles interrupts itself.
       const exit = await interrupt.suspend(allowLimits);
       if (exit !== undefined) throw new Restarted(exit);
     },
@@ -128,18 +133,20 @@ async function conclude<Details>(
   const exit = reportFailure(context, outcome, measuring.allowsFailedRows === true) ?? verdict;
   if (canResume) {
     const args = commandWithoutPasswords(measuring.resumeArgs ?? context.argv);
-    context.warn(`go on with: ${context.program} ${formatCommand(args)}`);
+    context.warn(`to resume, run: ${context.program} ${formatCommand(args)}`);
   }
   return exit;
 }
 
-/** Prints why the benchmark did not succeed, and returns that exit code; undefined if it did. */
+/**
+ * Prints why the benchmark failed, and returns the matching exit code; undefined if it succeeded.
+ */
 function reportFailure(
   { warn }: CliContext,
   { result, failures, isInterrupted }: Outcome<unknown>,
   allowsFailedRows: boolean,
 ): Exit | undefined {
-  // The cause comes last, where the user looks first.
+  // The root cause is printed last, where the user looks first.
   for (const failure of failures.toReversed()) warn(failureOf(failure).line);
   if (failures.length > 0) return Exit.failed;
   if (isInterrupted) {

@@ -21,15 +21,20 @@ import { RemainingTime } from "../../run/remaining-time.ts";
 import { type CliContext, terminalLine } from "../context.ts";
 import { watchLine, watchLines } from "./watch-lines.ts";
 
-/** The lengths of the bar, of which the first that fits is used. */
+/** Candidate widths of the bar; the first that fits is used. */
 const BAR_CELLS = [24, 12];
-/** Where a label would be cut to less, the details behind it are left out first. */
+/**
+ * If a label would be cut to fewer characters than this, the details after it are dropped first.
+ */
 const LABEL_LENGTH_MIN = 24;
-/** The least time between two plain lines about progress. */
+/** Minimum time between two progress lines in plain output. */
 const PLAIN_EVERY_NS = 10e9;
-/** Of concurrent phases, the bar shows one for at least this time. */
+/** With concurrent phases, the bar stays on one phase for at least this long. */
 const SWITCH_AFTER_NS = 1e9;
-/** Plain output reports a new estimate that differs by this share of it, and by this time. */
+/**
+ * Plain output prints a revised estimate only if it has changed by at least this fraction of the
+ * remaining time, and by at least CORRECTION_MS_MIN.
+ */
 const CORRECTION_SHARE = 0.3;
 const CORRECTION_MS_MIN = 10_000;
 const CLEAR_LINE = "\r\x1b[K";
@@ -40,7 +45,7 @@ export interface DisplayOptions {
   readonly isQuiet?: boolean;
   /** Whether to show the metrics that `onState` receives. Default: false. */
   readonly isWatching?: boolean;
-  /** Whether the work may end before its share reaches 1. Default: false. */
+  /** Whether the work may end before its completed fraction reaches 1. Default: false. */
   readonly mayEndEarly?: boolean;
 }
 
@@ -49,7 +54,7 @@ type Terminal = Pick<CliContext, "stderr" | "clock" | "colour" | "warn">;
 /** The parts of a line of progress, which are shortened separately on a narrow terminal. */
 interface Line {
   readonly label: string;
-  /** The share that is done, 0 to 1; without it, there is no bar. */
+  /** The completed fraction, 0 to 1; without it, there is no bar. */
   readonly share?: number | undefined;
   readonly details?: string;
 }
@@ -64,13 +69,13 @@ export class ProgressDisplay {
   #runs: number | undefined;
   #startedRuns = 0;
   #remainingMs: number | undefined;
-  /** The estimated end on the clock, and the end that the user was last given. */
+  /** The estimated end time on the clock, and the end time that was last shown to the user. */
   #endMs: number | undefined;
   #announcedEndMs: number | undefined;
-  /** Lines on the terminal that will be overwritten; the cursor is behind or below them. */
+  /** Lines on the terminal that will be overwritten; the cursor is at their end or below them. */
   #drawn: readonly string[] = [];
   #printedNs: number;
-  /** Whether the output of an engine has left the cursor behind text. */
+  /** Whether an engine's output ended without a newline, leaving the cursor mid-line. */
   #isLineOpen = false;
   #status: { readonly estimator: RemainingTime; share: number } | undefined;
 
@@ -103,11 +108,11 @@ export class ProgressDisplay {
   };
 
   /**
-   * Shows the state of work that has no phases. A terminal shows each change, and plain output gets
-   * a line every ten seconds. Call `clear` at the end of the work.
+   * Shows the status of work that has no phases. A terminal shows each change, and plain output
+   * gets a line every ten seconds. Call `clear` at the end of the work.
    *
-   * @param share the share that is done, 0 to 1, which adds a bar and an estimate. A smaller share
-   *   than the last begins a new estimate.
+   * @param fraction the completed fraction, 0 to 1, which adds a bar and an estimate. A smaller
+   *        value than the previous one resets the estimate.
    */
   showStatus(text: string, share?: number): void {
     this.#show(text, share, this.#terminal.clock.now() - this.#printedNs >= PLAIN_EVERY_NS);
@@ -148,7 +153,9 @@ export class ProgressDisplay {
     if (drawn.length > 0 && !this.#isLineOpen) this.#draw(drawn);
   }
 
-  /** Ends a line that an engine has begun, so that progress neither erases nor continues it. */
+  /**
+   * Terminates an engine's unfinished line, so that progress output neither erases nor extends it.
+   */
   #closeLine(): void {
     if (this.#isLineOpen) this.#terminal.stderr.write("\n");
     this.#isLineOpen = false;
@@ -227,11 +234,14 @@ export class ProgressDisplay {
   #updateEstimate(remainingMs: number): void {
     this.#remainingMs = remainingMs;
     this.#endMs = this.#terminal.clock.now() / 1e6 + remainingMs;
-    // The summary of the plan has given the first estimate.
+    // The first estimate was already shown in the summary of the plan.
     this.#announcedEndMs ??= this.#endMs;
   }
 
-  /** Runs that are too short for a line of progress would otherwise never show an estimate. */
+  /**
+   * Prints a revised estimate. Runs too short to get a progress line would otherwise never show
+   * one.
+   */
   #printCorrection(): void {
     const remainingMs = this.#remainingMs ?? 0;
     const changeMs = Math.abs((this.#endMs ?? 0) - (this.#announcedEndMs ?? 0));
@@ -251,7 +261,7 @@ export class ProgressDisplay {
     return `${formatRate(row.opsPerSec)} ops/s${latency}${errors}${row.partial ? ", partial" : ""}`;
   }
 
-  /** Draws a bar with the cursor behind it, or a block with the cursor below it. */
+  /** Draws a single line with the cursor at its end, or a block with the cursor below it. */
   #draw(lines: readonly string[]): void {
     const { stderr } = this.#terminal;
     // Lines that have scrolled away cannot be overwritten.
@@ -262,7 +272,7 @@ export class ProgressDisplay {
     this.#drawn = cut;
   }
 
-  /** The last column stays free. A terminal whose size was never set reports 0 columns. */
+  /** The last column is left empty. A terminal whose size was never set reports 0 columns. */
   get #width(): number {
     return (this.#terminal.stderr.columns || 80) - 1;
   }
@@ -304,7 +314,10 @@ export class ProgressDisplay {
   }
 }
 
-/** Cuts out the middle, since labels differ at both ends: in the engine and in the settings. */
+/**
+ * Cuts out the middle, since labels differ at both ends: they start with the engine and end with
+ * the settings.
+ */
 function shorten(label: string, length: number): string {
   if (label.length <= length) return label;
   const kept = length - "...".length;

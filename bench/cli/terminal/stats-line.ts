@@ -1,4 +1,5 @@
-// The engine's own figures, printed below its line in a table: medians over the runs.
+// Formats an engine's own statistics, printed below its row in a table. Values are medians over the
+// runs.
 
 import { type CostFigures, costFigures } from "../../../reports/analysis/costs.ts";
 import { type Group, spread } from "../../../reports/analysis/groups.ts";
@@ -16,12 +17,13 @@ import {
 
 type Stats = Row["stats"];
 
-/** Empty when the engine reports no figures. */
+/** Returns "" if the engine reports no statistics. */
 export function statsLine(group: Group): string {
   const median = (read: (stats: Stats) => number | undefined): number | undefined =>
     spread(group.rows.map((row) => read(row.stats)))?.median;
   const figure = (name: string) => median((stats) => numberOf(stats[name]));
-  // An engine counts only what the thread that opened it has read.
+  // An engine counts only the reads of the thread that opened it, so read amplification is shown
+  // only for single-threaded runs.
   const known = isReadByOne(group) ? (["write", "read", "space"] as const) : ["write", "space"];
   const amplifications = known.flatMap((what) => {
     const value =
@@ -45,7 +47,7 @@ export function statsLine(group: Group): string {
   ].join("; ");
 }
 
-/** Only logs at durability `os` can be mapped. */
+/** Describes how the log was written. Only logs at durability `os` can be memory-mapped. */
 function describeLogWrites({ rows }: Group): string[] {
   const writing = rows.filter(({ logMapped, durability, stats }) => {
     return logMapped !== undefined && durability === "os" && stats.writes !== 0;
@@ -54,7 +56,7 @@ function describeLogWrites({ rows }: Group): string[] {
   return ways.size === 0 ? [] : [`log: ${[...ways].join(" or ")}`];
 }
 
-/** The costs are those of the whole process, so an engine's include the harness. */
+/** The costs are measured for the entire process, so they include the harness. */
 function describeCosts({ rows }: Group): string[] {
   const median = (name: keyof CostFigures) =>
     spread(rows.map((row) => costFigures(row)[name]))?.median;
@@ -68,7 +70,7 @@ function describeCosts({ rows }: Group): string[] {
   ];
 }
 
-/** The text says what reads found: stores that differ in it did not do the same work. */
+/** Describes what the reads returned, since stores that differ in this did not do the same work. */
 function readText(group: Group): string[] {
   const { rows } = group;
   const bytes = isReadByOne(group) ? spread(rows.map(returnedBytes))?.median : undefined;
@@ -79,7 +81,7 @@ function readText(group: Group): string[] {
     return reads.reduce((sum, { returns }) => sum + (returns[outcome] ?? 0), 0);
   };
   const hits = sumOf("OK");
-  // A read that failed tells nothing of its key.
+  // Failed reads are excluded, since they do not show whether the key exists.
   const answers = hits + sumOf(NOT_FOUND);
   return [
     ...shareText("keys found", answers === 0 ? undefined : hits / answers),
@@ -91,7 +93,10 @@ function isReadByOne({ rows }: Group): boolean {
   return rows.every(({ cores = 1 }) => cores === 1);
 }
 
-/** The engine has counted the warm-up too, whose operations are of the same kind. */
+/**
+ * The engine's counter includes the warm-up, which runs the same kind of operations, so the count
+ * is scaled to the measured operations.
+ */
 function returnedBytes({ stats, operations, warmup }: Row): number | undefined {
   const bytes = numberOf(stats.userBytesRead);
   if (bytes === undefined || operations === 0) return undefined;
@@ -100,7 +105,8 @@ function returnedBytes({ stats, operations, warmup }: Row): number | undefined {
 
 function stallText(stalls: number | undefined, stallNs: number | undefined): string[] {
   if (stalls === undefined) return [];
-  const time = stallNs === undefined || stalls === 0 ? "" : ` of ${formatDuration(stallNs / 1e6)}`;
+  const time =
+    stallNs === undefined || stalls === 0 ? "" : `, ${formatDuration(stallNs / 1e6)} in total`;
   return [`stalls: ${formatCount(stalls)}${time}`];
 }
 
@@ -116,7 +122,7 @@ function cacheHitShare(stats: Stats): number | undefined {
   return hits / (hits + misses);
 }
 
-/** Share of false positives among all filter checks. */
+/** Returns the fraction of filter checks that were false positives. */
 function falsePositiveShare(stats: Stats): number | undefined {
   const checks = numberOf(stats.filterChecks);
   const wrong = numberOf(stats.filterFalsePositives);

@@ -1,8 +1,7 @@
-// The output of `--watch` while a row runs: a block of lines on a terminal, otherwise one line.
+// Formats the output of `--watch` during a run: a block of lines on a terminal, otherwise one line.
 //
-// Rates, the 99th percentile and the share of cache hits cover the last second where "now" stands
-// beside them; other figures count since the engine was opened. Figures that an engine does not
-// report are omitted.
+// Values labelled "now" (throughput, p99 and cache hit rate) cover the last second; other counters
+// are cumulative since the engine was opened. Metrics that an engine does not report are omitted.
 
 import type { EngineStats } from "../../../engines/engine.ts";
 import {
@@ -17,13 +16,13 @@ import type { LiveState } from "../../measure/watch.ts";
 import { sumOfParts } from "../../measure/watch-series.ts";
 
 const NAME_CELLS = 15;
-/** The age of figures is shown from this many milliseconds on. */
+/** The age of the engine's statistics is shown once it reaches this many milliseconds. */
 const AGE_MS_SHOWN = 2000;
 const LEVELS_MAX = 8;
 const PARTS_MAX = 5;
 const WORK_MAX = 3;
 
-/** Lines below the progress bar. */
+/** Formats the lines shown below the progress bar. */
 export function watchLines(state: LiveState): string[] {
   const { stats } = state;
   const lines: [name: string, text: string][] = [
@@ -42,7 +41,7 @@ export function watchLines(state: LiveState): string[] {
     .map(([name, text]) => `  ${name.padEnd(NAME_CELLS)}${text}`);
 }
 
-/** The same figures on one line, limited to those that change every second. */
+/** Formats the same metrics on one line, limited to those that change every second. */
 export function watchLine(state: LiveState): string {
   const { stats } = state;
   const { memoryBytes, diskBytes, writeAmplification, compactionDebtBytes } = stats;
@@ -53,7 +52,7 @@ export function watchLine(state: LiveState): string {
     memoryBytes === undefined ? "" : `memory ${formatBytes(sumOfParts(memoryBytes))}`,
     diskBytes === undefined ? "" : `disk ${formatBytes(diskBytes)}`,
     writeAmplification === undefined ? "" : `write ampl. ${formatDigits(writeAmplification)}`,
-    compactionDebtBytes === undefined ? "" : `debt ${formatBytes(compactionDebtBytes)}`,
+    compactionDebtBytes === undefined ? "" : `compaction debt ${formatBytes(compactionDebtBytes)}`,
     cache(state),
     stats.stalls === undefined ? "" : `stalls ${stalls(stats)}`,
     work(state),
@@ -73,9 +72,9 @@ function latency({ p99Ns }: LiveState): string {
   return p99Ns === undefined ? "" : `p99 now ${formatNanoseconds(p99Ns)}`;
 }
 
-/** The age of the engine's figures; those of the harness are always current. */
+/** Formats the age of the engine's statistics; the harness's own metrics are always current. */
 function age({ statsAgeMs }: LiveState): string {
-  return statsAgeMs < AGE_MS_SHOWN ? "" : `figures ${formatDuration(statsAgeMs)} old`;
+  return statsAgeMs < AGE_MS_SHOWN ? "" : `statistics ${formatDuration(statsAgeMs)} old`;
 }
 
 function memory({ memoryBytes }: EngineStats): string {
@@ -96,7 +95,9 @@ function disk({ diskBytes, files, deadBytes, compactionDebtBytes }: EngineStats)
     [
       joined([size, inFiles], " in "),
       deadBytes === undefined ? "" : `dead ${formatBytes(deadBytes)}`,
-      compactionDebtBytes === undefined ? "" : `debt ${formatBytes(compactionDebtBytes)}`,
+      compactionDebtBytes === undefined
+        ? ""
+        : `compaction debt ${formatBytes(compactionDebtBytes)}`,
     ],
     ", ",
   );
@@ -113,7 +114,7 @@ function amplification(stats: EngineStats): string {
 
 function cache({ stats, previousStats }: LiveState): string {
   const now = hitShare(stats, previousStats);
-  return now === undefined ? "" : `${formatDigits(100 * now)} % hits now`;
+  return now === undefined ? "" : `${formatDigits(100 * now)} % cache hits now`;
 }
 
 /** Hits / lookups since `before`; undefined without lookups, or when they are not counted. */
@@ -127,7 +128,7 @@ function hitShare(stats: EngineStats, before: EngineStats | undefined): number |
 function filters({ filterChecks, filterFalsePositives }: EngineStats): string {
   if (filterFalsePositives === undefined || !filterChecks) return "";
   const share = formatDigits((100 * filterFalsePositives) / filterChecks);
-  return `${share} % of filter checks false positives`;
+  return `${share} % filter false positives`;
 }
 
 function stalls({ stalls: count, stallNs }: EngineStats): string {
@@ -140,7 +141,7 @@ function levels({ levels: list }: EngineStats): string {
   if (list === undefined) return "";
   return list
     .map(({ files, bytes }, level) => ({
-      text: `${level}: ${files} of ${formatBytes(bytes)}`,
+      text: `L${level}: ${files} files (${formatBytes(bytes)})`,
       files,
     }))
     .filter(({ files }) => files > 0)
@@ -162,5 +163,5 @@ function work(state: LiveState): string {
 function ended({ ended: counts }: LiveState): string {
   if (counts.size === 0) return "";
   const list = [...counts].map(([kind, count]) => `${formatCount(count)} ${kind}`);
-  return `in this row: ${list.join(", ")}`;
+  return `completed in this run: ${list.join(", ")}`;
 }

@@ -1,4 +1,4 @@
-// Reads, parses and judges one file of `check-history`.
+// Reads, parses and checks one history file for `check-history`.
 
 import { HistoryError } from "../../../../cluster/checking/history.ts";
 import { judgeLinearizability } from "../../../../cluster/checking/linearizability.ts";
@@ -27,7 +27,7 @@ export interface JudgeTask {
   readonly options: JudgeOptions;
 }
 
-/** Throws UsageError for a file without a valid history of the model. */
+/** Throws UsageError if the file does not contain a valid history for the model. */
 export function judgeFile(file: string, options: JudgeOptions): FileResult {
   const text = readInput(file);
   const startNs = systemClock.now();
@@ -66,8 +66,8 @@ function verdictOf(file: string, text: string, options: JudgeOptions) {
 }
 
 /**
- * Throws UsageError when a value appears both as a number and as a text. The two are never equal,
- * so the violation would only be about quotation marks.
+ * Throws UsageError if a value appears both as a number and as a string. The two never compare
+ * equal, so the reported violation would only be caused by inconsistent quoting.
  */
 function refuseMixedTypes(
   file: string,
@@ -85,8 +85,8 @@ function refuseMixedTypes(
     const textPlace = typeof value === "number" ? places.get(String(value)) : undefined;
     if (textPlace === undefined) continue;
     throw new UsageError(
-      `${file}: the number ${value} of ${place} is never equal to the text "${value}" of ` +
-        `${textPlace}: write both as numbers, or both in quotes`,
+      `${file}: the number ${value} (${place}) never equals the string "${value}" ` +
+        `(${textPlace}): write both as numbers, or quote both`,
     );
   }
 }
@@ -98,9 +98,11 @@ const LOOKS: Readonly<Record<HistoryFormat, RegExp>> = {
   jsonl: /^[\s[]*\{\s*"/,
 };
 
-/** Suggests another format for a text that failed to parse; empty if none matches. */
+/**
+ * Suggests another format for input that failed to parse. Returns "" if no other format matches.
+ */
 function formatHint(text: string, format: HistoryFormat): string {
   const start = text.slice(0, 1000);
   const other = HISTORY_FORMATS.find((name) => LOOKS[name].test(start));
-  return other === undefined || other === format ? "" : `; is it --format ${other}?`;
+  return other === undefined || other === format ? "" : `; did you mean --format ${other}?`;
 }

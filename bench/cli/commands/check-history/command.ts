@@ -28,18 +28,18 @@ Examples:
   $ ringbench check-history history.edn --model cas-register --independent
   $ ringbench check-history history.txt --model register --format jepsen-log --initial 0
 
-Models: register (read, write), cas-register (and cas), kv-append (get, put, append),
-mutex (acquire, release; free at the start), set (add, and read of all elements). Each key is
+Models: register (read, write), cas-register (read, write, cas), kv-append (get, put, append),
+mutex (acquire, release; initially free), set (add, and read of all elements). Each key is
 checked separately.
---initial: value of each key at the start, written as in the file: 0 is a number, '"0"' a text.
-Formats: jepsen-log (the log or the console of Jepsen and Maelstrom, or history.txt),
+--initial: initial value of each key, written as in the file: 0 is a number, '"0"' a string.
+Formats: jepsen-log (the log or console output of Jepsen and Maelstrom, or history.txt),
 edn (history.edn), jsonl (one JSON object per line, or an array of them).
 An operation with :fail was not applied. In jepsen-log a failed cas found an unexpected value,
-unless its error says that it was refused or not answered; unknown errors count as refused.
---independent: values are [key value], a cas [key [expected written]], as jepsen.independent
+unless its error says that it was rejected or got no response; unknown errors count as rejected.
+--independent: values are [key value], or [key [expected written]] for a cas, as jepsen.independent
 prints them in the first two formats.
 
-Exit code 1 if a history is not linearizable, 2 if --max-states was too low for an answer, 64 if a
+Exit code 1 if a history is not linearizable, 2 if --max-states was too low for a verdict, 64 if a
 file is not a valid history; the other files are still checked.`;
 
 interface CheckFlags {
@@ -53,16 +53,20 @@ interface CheckFlags {
 
 export function checkHistoryVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("check-history")
-    .argument("[file...]", "the histories")
+    .argument("[file...]", "history files")
     .option("--model <name>", HISTORY_MODELS.join(", "))
-    .option("--format <name>", `${HISTORY_FORMATS.join(", ")} (default: by .edn, .json or .jsonl)`)
+    .option(
+      "--format <name>",
+      `${HISTORY_FORMATS.join(", ")} (default: inferred from .edn, .json or .jsonl)`,
+    )
     .option("--independent", "values are [key value], and each key is a separate object")
     .option("--initial <value>", "initial value of every object, written as in the file")
-    .option("--max-states <n>", "maximum number of configurations per key", String(STATES_MAX))
-    .option("--json", "one JSON document on standard output")
+    .option("--max-states <n>", "maximum number of search states per key", String(STATES_MAX))
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (files: readonly string[], flags: CheckFlags) => {
-      if (files.length === 0) throw new UsageError("check-history needs <file>, a history");
+      if (files.length === 0)
+        throw new UsageError("check-history requires at least one history <file>");
       done(await checkHistories(context, files, flags));
     });
 }
@@ -77,7 +81,9 @@ async function checkHistories(
   const statesMax = parseCount("--max-states", flags.maxStates, { min: 1 });
   const independent = flags.independent === true;
   if (independent && format === "jsonl") {
-    throw new UsageError('--independent is for jepsen-log and edn: in jsonl events have a "key"');
+    throw new UsageError(
+      '--independent applies only to jepsen-log and edn: jsonl events have a "key" field instead',
+    );
   }
   const initial =
     flags.initial === undefined ? undefined : parseInitial(flags.initial, format, model);
@@ -100,12 +106,12 @@ interface Judgements {
   readonly results: FileResult[];
   /** Files without a valid history, with the reason. */
   readonly refused: { readonly file: string; readonly message: string }[];
-  /** Whether files are missing because of an interrupt or a failure. */
+  /** Whether some files were left unchecked because of an interrupt or a failure. */
   readonly isPartial: boolean;
   readonly failure: Failure | undefined;
 }
 
-/** Judges files until all are done or Ctrl-C is pressed; `onResult` receives each verdict. */
+/** Checks files until all are done or Ctrl-C is pressed; `onResult` receives each verdict. */
 async function judgeFiles(
   context: CliContext,
   files: readonly string[],
@@ -124,7 +130,7 @@ async function judgeFiles(
   // A search cannot be interrupted, so its thread is terminated.
   interrupt.signal.addEventListener("abort", () => void thread.close());
   for (const [i, file] of files.entries()) {
-    // There is no share, since the time of one history says little about that of the next.
+    // No progress fraction is shown, since the check time varies too much between histories.
     display.showStatus(`[${i + 1}/${files.length}] checking ${file} ...`);
     try {
       const result = await thread.run({ file, options });
@@ -159,12 +165,12 @@ function summary(
   if (bad > 0) context.warn(`${among}${countOf(results, bad)} not linearizable`);
   if (unknown > 0) {
     context.warn(
-      `${among}${countOf(results, unknown)} undecided: try more than ${statesMax} states`,
+      `${among}${countOf(results, unknown)} undecided: raise --max-states above ${statesMax}`,
     );
   }
   if (isPartial) {
     const left = files - results.length - refused.length;
-    context.warn(`interrupted: the result is partial, ${left} of ${files} files are not judged`);
+    context.warn(`interrupted: the result is partial, ${left} of ${files} files were not checked`);
     return Exit.interrupted;
   }
   if (refused.length > 0) return Exit.usage;
@@ -176,7 +182,10 @@ function countOf(results: readonly unknown[], count: number): string {
   return results.length === 1 ? " is" : `, ${count} ${count === 1 ? "is" : "are"}`;
 }
 
-/** The format by the ends of all names; undefined for logs and texts, which could have any. */
+/**
+ * Infers the format from the file extensions. Returns undefined if they differ, or for extensions
+ * such as .log and .txt, which could hold any format.
+ */
 function formatOf(files: readonly string[]): HistoryFormat | undefined {
   const ends = new Set(files.map((file) => path.extname(file).toLowerCase()));
   const [end, another] = ends;
@@ -187,7 +196,7 @@ function formatOf(files: readonly string[]): HistoryFormat | undefined {
 
 function named<T extends string>(flag: string, given: string | undefined, all: readonly T[]): T {
   if (given !== undefined) return oneOf(flag.slice(2), given, all);
-  throw new UsageError(`check-history needs ${flag}, one of ${all.join(", ")}`);
+  throw new UsageError(`check-history requires ${flag}, one of ${all.join(", ")}`);
 }
 
 function documentOf(files: readonly string[], judged: Judgements): string {
@@ -215,29 +224,31 @@ function textOf(result: FileResult): string {
   for (const { message } of violations) {
     for (const line of message.split("\n")) lines.push(`  ${line}`);
   }
-  if (undecided.length > 0) lines.push(`  not decided: ${undecided.map(keyName).join(", ")}`);
+  if (undecided.length > 0) lines.push(`  undecided: ${undecided.map(keyName).join(", ")}`);
   if (unknownErrors > 0) {
     const [whose, they] =
-      unknownErrors === 1 ? ["cas has", "it counts"] : ["cas have", "they count"];
+      unknownErrors === 1
+        ? ["cas operation has", "it counts"]
+        : ["cas operations have", "they count"];
     lines.push(
-      `  ${unknownErrors} failed ${whose} an error that is not known: ${they} as never run`,
+      `  ${unknownErrors} failed ${whose} an unrecognised error: ${they} as never executed`,
     );
   }
   return `${lines.join("\n")}\n`;
 }
 
 function keyName(key: string): string {
-  return key === "" ? "the history has one object" : JSON.stringify(key);
+  return key === "" ? "the history's only object" : JSON.stringify(key);
 }
 
-/** Parses a value with the types of the format: 0 is a number, "0" a text. Throws UsageError. */
+/** Parses a value in the syntax of the format: 0 is a number, "0" a string. Throws UsageError. */
 function parseInitial(text: string, format: HistoryFormat, model: ModelName): Scalar {
   const value = format === "jsonl" ? jsonScalar(text) : ednScalar(text);
   if (value === undefined) {
     const nothing = format === "jsonl" ? "null" : "nil";
     throw new UsageError(
-      `--initial ${text} is no value as ${format} has them: give a number, true, false, ` +
-        `${nothing}, or a text in quotes, --initial '"${text.replaceAll(/["'\\]/g, "")}"'`,
+      `--initial ${text} is not a valid ${format} value: use a number, true, false, ` +
+        `${nothing}, or a quoted string, as in --initial '"${text.replaceAll(/["'\\]/g, "")}"'`,
     );
   }
   try {

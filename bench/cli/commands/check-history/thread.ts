@@ -1,5 +1,5 @@
-// The thread on which `ringbench check-history` judges files, since a search may block it for
-// minutes.
+// The worker thread on which `ringbench check-history` checks files, since a search can block its
+// thread for minutes.
 
 import type { FileResult } from "../../../../reports/model/check-history.ts";
 import { serveTasks } from "../../../run/worker/work-thread.ts";

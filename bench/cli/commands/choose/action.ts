@@ -1,4 +1,4 @@
-// Runs `choose`: its flags become a spec, and its answers become text and an exit code.
+// Runs `choose`: converts its flags to a spec, and its recommendations to text and an exit code.
 
 import type { Command } from "commander";
 import { isOpen } from "../../../../reports/text/choice-sentences.ts";
@@ -29,12 +29,12 @@ interface OutputFlags {
   readonly json?: true;
 }
 
-/** The question of a file, with the flags of the command over it. */
+/** Reads the `choose` settings saved in a file. Flags on the command line override them. */
 export function readSavedQuestion(file: string, command: Command): SavedCommand {
   const saved = SavedCommand.read(file, command);
   if (saved?.verb === "choose") return saved;
   readInput(file);
-  throw new UsageError(`${file} has no settings below \`choose:\`; \`run\` takes experiments`);
+  throw new UsageError(`${file} has no \`choose:\` section; use \`run\` for experiment files`);
 }
 
 export function choose(context: CliContext, command: Command): Promise<Exit> {
@@ -42,14 +42,15 @@ export function choose(context: CliContext, command: Command): Promise<Exit> {
   const spec = readSpec(command, CHOOSE_FIELDS.all);
   return runMeasuringCommand<ChooseDetails>(context, command, {
     out,
-    // An engine whose operations fail is ruled out by the answer, which stands for the others.
+    // An engine whose operations fail is ruled out; the recommendation remains valid for the other
+    // engines.
     allowsFailedRows: true,
     prepare: (session, terminal, save) => {
       const options: ChooseOptions = {
         dir,
         keep,
         program: context.program,
-        // A question that is too large for this machine can still be saved for another.
+        // Settings that are too large for this machine can still be saved to run on another.
         onValid: save,
         saveSettings: (answered) => saveSettings(answered, command, out ?? "results"),
         onAnswer: json ? undefined : (answered) => terminal.out(formatAnswer(answered)),

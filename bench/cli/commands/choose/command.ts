@@ -1,5 +1,5 @@
-// `ringbench choose`: names the engine for the user's own traffic, with the proof. This file has
-// only what `--help` needs; action.ts has the rest.
+// `ringbench choose`: recommends an engine for the user's workload, with supporting measurements.
+// This file contains only what `--help` needs; the rest is in action.ts.
 
 import { Command } from "commander";
 import { CHOOSE_FIELDS } from "../../../methods/choose/spec.ts";
@@ -18,25 +18,22 @@ Examples:
   $ ringbench choose --engines "lsm,lsm compaction=tiered,rocksdb memtableBytes=64MiB"
   $ ringbench choose --engines lsm --try --reads 20% --data 100MB
 
-Several values, as 400,4KiB, give one answer for each, and for each combination of them.
-The rest counts as reads, or as updates if --reads is given. Without shares it is half and half.
-Needs: operations, read p99, write p99, cpu, memory, disk, open or any other metric; with < or >.`;
+Lists of values, such as 400,4KiB, produce one recommendation for each combination.
+Unassigned operations are reads, or updates if --reads is given. The default mix is 50% of each.
+--need takes operations, read p99, write p99, cpu, memory, disk, open or any metric, and < or >.`;
 
 export function chooseVerb(context: CliContext, done: (next: Exit | NextCommand) => void): Command {
-  const command = new Command("choose").argument(
-    "[file]",
-    "an experiment file that --save has written",
-  );
+  const command = new Command("choose").argument("[file]", "an experiment file written by --save");
   const { all } = CHOOSE_FIELDS;
   const lastOwn = all.indexOf(WITH_CODE);
   addFields(command, all.slice(0, lastOwn))
-    .option("--dir <dir>", "where the data goes, removed at the end (default: results)")
+    .option("--dir <dir>", "folder for temporary data, removed afterwards (default: results)")
     .option(...KEEP)
     .option(...DRY_RUN)
     .option(...SAVE)
     .option(WITH_CODE.flag, WITH_CODE.text)
-    .option("--out <dir>", "write the report there")
-    .option("--json", "one JSON document on standard output");
+    .option("--out <dir>", "write the report to this folder")
+    .option("--json", "print the result as one JSON document");
   return addFields(command, all.slice(lastOwn + 1))
     .addHelpText("after", EXAMPLE)
     .action(async (file: string | undefined) => {

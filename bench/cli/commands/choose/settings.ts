@@ -1,4 +1,4 @@
-// Saves the settings that `choose --try` has found, as a file that `choose` runs.
+// Saves the settings found by `choose --try` as a file that `choose` can run.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -13,7 +13,10 @@ function isProved({ verdict }: Tuning): boolean {
   return verdict === "better" || verdict === "as-good";
 }
 
-/** Writes the question with the settings of its answer, and returns the name of the new file. */
+/**
+ * Writes the `choose` flags, with the recommended engine settings, to a new file and returns its
+ * name. Returns undefined unless tuning found settings that are better or as good.
+ */
 export async function saveSettings(
   { asked, tuning }: Answered,
   command: Command,

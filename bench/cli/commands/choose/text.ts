@@ -1,4 +1,4 @@
-// The answers of `choose` for the terminal.
+// Formats the recommendations of `choose` for the terminal.
 
 import type { Choice } from "../../../../reports/model/choice.ts";
 import { scaleText } from "../../../../reports/text/choice-growth.ts";
@@ -21,7 +21,7 @@ export function formatAnswer(answered: Answered): string {
   return `${name === "" ? "" : `${name}:\n`}${text}${name && "\n"}`;
 }
 
-/** The table at the end; empty for an answer alone. */
+/** Formats the final summary table. Returns "" if there is only one recommendation. */
 export function formatAnswerTable(answers: readonly Answered[]): string {
   const names = Object.keys(answers[0]!.asked.factors);
   if (names.length === 0) return "";
@@ -29,22 +29,22 @@ export function formatAnswerTable(answers: readonly Answered[]): string {
     const said = tuning === undefined ? sureness(choice) : tuningCells(tuning);
     return [...Object.values(asked.factors), ...said];
   });
-  return `${alignCells([[...names, "answer", "how sure"], ...lines]).join("\n")}\n`;
+  return `${alignCells([[...names, "answer", "confidence"], ...lines]).join("\n")}\n`;
 }
 
-/** The best engines, and whether another may be as fast. */
+/** Returns the table cells for the best engines, and for whether another engine may be as fast. */
 function sureness(choice: Choice): [engines: string, sure: string] {
   const { answer, rows } = choice;
   const [best] = answer.engines;
-  if (best === undefined) return ["none", rows.some(isOpen) ? "undecided" : "sure"];
+  if (best === undefined) return ["none", rows.some(isOpen) ? "undecided" : "conclusive"];
   const labels = (names: readonly string[]) => names.map((name) => labelOf(name, rows));
   const engines = listOf(labels(answer.engines), "or");
   const rivals = rivalsOf(choice, best);
   if (rivals.length > 0) return [engines, `${listOf(labels(rivals))} may be as fast`];
-  return [engines, rows.length === 1 ? "measured alone" : "sure"];
+  return [engines, rows.length === 1 ? "only engine measured" : "conclusive"];
 }
 
-/** Lines that say how to use the answer. */
+/** Returns lines that explain how to apply the recommendation. */
 function explainUse(answered: Answered): string[] {
   const { asked, tuning, file } = answered;
   const isBetter = tuning?.verdict === "better";

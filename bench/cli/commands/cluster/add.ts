@@ -1,8 +1,9 @@
-// `ringbench cluster add`: one more node for the cluster of a folder.
+// `ringbench cluster add`: adds a node to the cluster in a folder.
 //
-//  1. The node starts beside the others, with them as its seeds.
-//  2. A node that serves is asked to let it join. If it refuses, the new node is removed again.
-//  3. The command waits until the ring is stable and has the node, and says what it waits for.
+//  1. The new node starts on this machine, with the existing nodes as its seeds.
+//  2. A join request is sent to a running node. If it is rejected, the new node is removed again.
+//  3. The command waits until the ring is stable and includes the node, and reports what is
+//     pending.
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
@@ -33,12 +34,12 @@ interface AddFlags {
 
 export function addCommand(context: CliContext): Command {
   return new Command("add")
-    .description("add a node to the cluster of a folder, and wait until it has its data")
+    .description("add a node to the cluster in a folder, and wait until it has received its data")
     .requiredOption("--dir <dir>", "the folder of a running cluster")
-    .option("--dc <name>", "its data centre (default: that of the first node)")
-    .option("--rack <name>", "its rack (default: one of its own)")
-    .option("--capacity <n>", "its share of the data, relative to others", "1")
-    .option("--json", "{id, address, pid, dc, cluster} when it has its data")
+    .option("--dc <name>", "data centre of the node (default: that of the first node)")
+    .option("--rack <name>", "rack of the node (default: a rack of its own)")
+    .option("--capacity <n>", "the node's share of the data, relative to other nodes", "1")
+    .option("--json", "print {id, address, pid, dc, cluster} once the node has its data")
     .action((flags: AddFlags) => add(context, flags));
 }
 
@@ -46,31 +47,35 @@ async function add(context: CliContext, flags: AddFlags): Promise<void> {
   const { dir, rack } = flags;
   const capacity = Number(flags.capacity);
   if (!(capacity > 0 && capacity < Number.POSITIVE_INFINITY)) {
-    throw new UsageError(`--capacity ${flags.capacity}: give a number above 0`);
+    throw new UsageError(`--capacity must be a positive number, got ${flags.capacity}`);
   }
   const nodes = nodesIn(dir);
   const running = nodes.find(({ id }) => pidOf(dir, id) !== undefined);
   if (running === undefined) {
-    const cure = `\`${context.program} cluster up --dir ${shellWord(dir)}\` starts them`;
-    throw new UsageError(`no node of ${dir} runs, which a new one could join: ${cure}`);
+    const cure = `start the cluster with \`${context.program} cluster up --dir ${shellWord(dir)}\``;
+    throw new UsageError(`cannot add a node, because no node in ${dir} is running: ${cure}`);
   }
   const { dc = nodes[0]!.dc } = flags;
   const id = await start(context, dir, { dc, racks: rack === undefined ? [] : [rack] });
   const { address } = nodesIn(dir).find((node) => node.id === id)!;
   const program = `${context.program} cluster`;
-  context.warn(`${id} runs at ${address}, and asks ${running.id} to join`);
+  context.warn(`${id} is running at ${address}, and is joining through ${running.id}`);
   const newcomer = adminOf(address);
   try {
     const place = { id, dataCentre: dc, rack: rack ?? id, capacity };
     const { moved, epoch } = await join(dir, running.address, place);
-    context.warn(`${(100 * moved).toFixed(1)} % of the ring moves`);
+    context.warn(`moving ${(100 * moved).toFixed(1)} % of the ring`);
     const { cluster } = await untilStable(context, newcomer, { id, epoch });
     const node: AddedNode = { id, address, pid: pidOf(dir, id), dc, cluster };
-    const text = `${id}  ${address}  ${dc}  pid ${node.pid}\nIt has its part of the ring.`;
+    const text =
+      `${id}  ${address}  ${dc}  pid ${node.pid}\nThe node ` + "now owns its part of the ring.";
     context.out(`${flags.json ? JSON.stringify(node) : text}\n`);
   } catch (error) {
     if (pidOf(dir, id) !== undefined) {
-      context.warn(`${id} runs; \`${program} status --cluster ${address}\` says whether it joined`);
+      context.warn(
+        `${id} is still running; check whether it joined with ` +
+          `\`${program} status --cluster ${address}\``,
+      );
     }
     throw error;
   } finally {
@@ -78,7 +83,10 @@ async function add(context: CliContext, flags: AddFlags): Promise<void> {
   }
 }
 
-/** The name of the new node, once it serves. A node that does not start leaves nothing behind. */
+/**
+ * Starts a node and returns its name once it is serving. If it fails to start, its files are
+ * removed.
+ */
 async function start(
   { timer }: CliContext,
   dir: string,
@@ -102,7 +110,9 @@ function adminOf(address: string): AdminClient {
   return new AdminClient(address, wallClockMs, credentials, token);
 }
 
-/** Returns the share of the ring that moves, and the epoch before. */
+/**
+ * Requests the join. Returns the fraction of the ring that moves, and the epoch before the change.
+ */
 async function join(
   dir: string,
   through: string,
@@ -114,7 +124,7 @@ async function join(
     const { moved } = await admin.change({ join: [place] });
     return { moved, epoch };
   } catch (error) {
-    // Only this says for certain that the node will not be on the ring.
+    // Only this error code guarantees that the node will not end up on the ring.
     if ((error as ClusterError).code === "CLUSTER_CHANGE") await removeNode(dir, place.id);
     throw error;
   } finally {
@@ -122,7 +132,10 @@ async function join(
   }
 }
 
-/** Resolves when every node uses a ring with the newcomer. `epoch` is that before the change. */
+/**
+ * Resolves when every node uses a ring that includes the new node. `epoch` is the ring epoch before
+ * the change.
+ */
 async function untilStable(
   context: CliContext,
   newcomer: AdminClient,

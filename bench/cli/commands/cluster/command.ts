@@ -1,4 +1,4 @@
-// `ringbench cluster`: starts, observes, changes and breaks a real cluster.
+// `ringbench cluster`: starts, monitors, reconfigures and stops a cluster of node processes.
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
@@ -59,19 +59,19 @@ export function clusterVerb(context: CliContext, done: (exit: Exit) => void): Co
 function startCommand(context: CliContext): Command {
   return new Command("start")
     .description("restart a node that was stopped or killed")
-    .argument("<id>", "its name")
+    .argument("<id>", "name of the node")
     .requiredOption("--dir <dir>", "the folder of the cluster")
-    .option("--json", "{id, address, pid, dc} when it serves")
+    .option("--json", "print {id, address, pid, dc} once the node is serving")
     .action(async (id: string, { dir, json }: { readonly dir: string; readonly json?: true }) => {
       const started = await startNodeProcess(dir, id);
-      const text = `${id} serves at ${started.address}, pid ${started.pid}`;
+      const text = `${id} is serving at ${started.address}, pid ${started.pid}`;
       context.out(`${json ? JSON.stringify(started) : text}\n`);
     });
 }
 
 function downCommand(context: CliContext): Command {
   return new Command("down")
-    .description("shut down all nodes of a folder, and keep their data")
+    .description("shut down all nodes in a folder, and keep their data")
     .requiredOption("--dir <dir>", "the folder of the cluster")
     .action(async ({ dir }: { readonly dir: string }) => {
       nodesIn(dir);
@@ -79,20 +79,25 @@ function downCommand(context: CliContext): Command {
       await stopAll(dir, sleeper(context));
       const strangers = await answering(dir);
       if (strangers.length === 0) {
-        context.out(`all nodes of ${dir} are down; their data stay there\n`);
+        context.out(`all nodes in ${dir} are down; their data is kept\n`);
         return;
       }
       const names = strangers.map(({ id, address }) => `${id} at ${address}`).join(", ");
-      const why = "this folder did not start them, or was moved or copied since";
-      const cure = "end their processes by hand, or from the folder that they were started in";
-      throw new ClusterError("CLUSTER_SETTINGS", `still there: ${names}; ${why}: ${cure}`);
+      const why =
+        "they were not started from this folder, or the folder has since been moved or copied";
+      const cure =
+        "stop their processes manually, or run this command on the folder they were started from";
+      throw new ClusterError(
+        "CLUSTER_SETTINGS",
+        `nodes are still running: ${names}; ${why}: ${cure}`,
+      );
     });
 }
 
 function statusCommand(context: CliContext): Command {
   const command = new Command("status")
     .description("show which nodes are up, and the state of the ring")
-    .option("--json", "one JSON document on standard output");
+    .option("--json", "print the result as one JSON document");
   return addClusterAddress(command).action(async (flags: AddressFlags & { json?: true }) => {
     const status: ClusterStatus = await ask(flags, (admin) => admin.status());
     context.out(flags.json ? `${JSON.stringify(status)}\n` : statusText(status));
@@ -104,21 +109,21 @@ function statusText(status: StatusResponse): string {
   const { pendingHints, storedBytes, unreached, compactionFailures } = status;
   const width = Math.max(...members.map(({ id }) => id.length));
   return `${[
-    `${cluster}, as ${node} sees it: ring ${epoch}, ${step}`,
+    `${cluster}, as seen by ${node}: ring epoch ${epoch}, ${step}`,
     ...members.map(({ id, address, dataCentre, rack, isUp }) => {
       return `${id.padEnd(width)}  ${isUp ? "up  " : "DOWN"}  ${address}  ${dataCentre} ${rack}`;
     }),
-    ...waitsFor.map((text) => `the change waits: ${text}`),
-    ...unreached.map((name) => `${node} has no connection with ${name}`),
+    ...waitsFor.map((text) => `ring change pending: ${text}`),
+    ...unreached.map((name) => `${node} has no connection to ${name}`),
     ...lacking.map((name) => {
-      return `${node} is still rebuilding keyspace "${name}": other replicas answer its reads`;
+      return `${node} is still rebuilding keyspace "${name}": other replicas serve its reads`;
     }),
-    ...compactionFailures.map((why) => `compactions of ${node} failed: ${why}`),
-    `${node} stores ${formatBytes(storedBytes)}, and keeps ${formatCount(pendingHints)} hints`,
+    ...compactionFailures.map((why) => `compactions failed on ${node}: ${why}`),
+    `${node} stores ${formatBytes(storedBytes)} and ${formatCount(pendingHints)} pending hints`,
   ].join("\n")}\n`;
 }
 
-/** Uses the first address that answers. */
+/** Runs an admin request against the first address that responds. */
 async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<T>): Promise<T> {
   const [first, ...others] = addressesOf(flags);
   const { credentials, token } = credentialsOf(flags);
@@ -133,7 +138,7 @@ async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<
       admin.close();
     }
   }
-  throw new UsageError("--cluster has no address");
+  throw new UsageError("--cluster requires at least one address");
 }
 
 function newcomer(id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) {
@@ -152,15 +157,15 @@ function changeCommands(context: CliContext): Command[] {
   };
   const join = new Command("join")
     .description("add a running node that was started with seeds of this cluster")
-    .argument("<id>", "its name")
-    .option("--dc <name>", "its data centre", "dc1")
-    .option("--rack <name>", "its rack (default: one of its own)")
-    .option("--capacity <n>", "its share of the data, relative to others", "1")
+    .argument("<id>", "name of the node")
+    .option("--dc <name>", "data centre of the node", "dc1")
+    .option("--rack <name>", "rack of the node (default: a rack of its own)")
+    .option("--capacity <n>", "the node's share of the data, relative to other nodes", "1")
     .action((id: string, flags: ChangeFlags) => change(flags, { join: [newcomer(id, flags)] }));
   const leave = new Command("leave")
-    .description("remove a node, and move its data to others")
-    .argument("<id>", "its name")
-    .option("--gone", "it is permanently lost: do not wait for it")
+    .description("remove a node, and move its data to the remaining nodes")
+    .argument("<id>", "name of the node")
+    .option("--gone", "the node is permanently lost: do not wait for it")
     .action((id: string, flags: ChangeFlags) => {
       return change(flags, flags.gone ? { gone: [id] } : { leave: [id] });
     });
@@ -168,14 +173,14 @@ function changeCommands(context: CliContext): Command[] {
     .description("replace a node with a new one")
     .argument("<old>", "the node to replace")
     .argument("<new>", "the new node, which must be running")
-    .option("--gone", "the old one is permanently lost: do not wait for it")
+    .option("--gone", "the old node is permanently lost: do not wait for it")
     .action((old: string, by: string, flags: ChangeFlags) => {
       const gone = flags.gone ? [old] : [];
       return change(flags, { replace: { [old]: newcomer(by, flags) }, gone });
     });
   const repair = addClusterAddress(
     new Command("repair").description(
-      "compare the replicas of a node with all others, and repair them",
+      "compare a node's replicas with those on all other nodes, and repair them",
     ),
   ).action(async (flags: AddressFlags) => void (await ask(flags, (admin) => admin.repair())));
   const snapshot = addClusterAddress(
@@ -183,7 +188,7 @@ function changeCommands(context: CliContext): Command[] {
       .description("take a snapshot of the stores of a node")
       .argument(
         "<name>",
-        "name of the snapshot: a new folder in `snapshots`, beside the node's data",
+        "name of the snapshot: a new folder in `snapshots`, next to the node's data",
       ),
   ).action(async (name: string, flags: AddressFlags) => {
     await ask(flags, (admin) => admin.snapshot(name));
@@ -197,13 +202,13 @@ function changeCommands(context: CliContext): Command[] {
     new Command("abandon").description("abandon the current ring change"),
   ).action(async (flags: AddressFlags) => {
     await ask(flags, (admin) => admin.change({ abandon: true }));
-    context.out("abandoned: the ring has its old owners\n");
+    context.out("ring change abandoned: the previous ownership is restored\n");
   });
   const changes = [join, leave, replace].map((command) => {
     return addClusterAddress(command)
       .option("--dry-run", "show which data would move or be lost, and change nothing")
-      .option("--force", "even if replicas or writes may be lost")
-      .option("--json", "one JSON document on standard output");
+      .option("--force", "proceed even if replicas or writes may be lost")
+      .option("--json", "print the result as one JSON document");
   });
   return [...changes, abandon, ring, repair, snapshot];
 }

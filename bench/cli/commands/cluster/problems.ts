@@ -1,4 +1,4 @@
-// Reads the folder of a cluster, and finds damage to the files beside its stores.
+// Inspects the folder of a cluster for damage to the metadata files outside its stores.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -18,23 +18,26 @@ import {
   SETTINGS_NAME,
 } from "../../../stores/process-cluster.ts";
 
-/** Names of all store folders within the folder of a cluster; one may have lost its mark. */
+/**
+ * Lists all store folders under a cluster's folder. Manifests count too, because a store may have
+ * lost its marker file.
+ */
 export function storesWithin(dir: string): string[] {
   const files = [...filesIn(dir, MARK_NAME), ...filesIn(dir, MANIFEST_NAME)];
   const stores = new Set(files.map((file) => path.dirname(file)));
   return [...stores].filter((store) => path.relative(dir, store) !== "").sort();
 }
 
-/** All files of this name in the folder and those within. */
+/** Lists all files with this name in the folder and its subfolders. */
 function filesIn(dir: string, name: string): string[] {
   const names = fs.readdirSync(dir, { recursive: true, encoding: "utf8" }).sort();
   return names.filter((each) => path.basename(each) === name).map((each) => path.join(dir, each));
 }
 
-/** Whether the folder has the stores of a cluster, or of one of its nodes. */
+/** Whether the folder holds the stores of a cluster, or of one of its nodes. */
 export function isClusterFolder(dir: string): boolean {
   const mark = markOf(dir);
-  // Neither the folder of `cluster up` nor those of its nodes have a mark.
+  // Neither the folder created by `cluster up` nor its node folders have a marker file.
   return mark === undefined ? hasStores(dir) : parseClusterMark(mark) !== undefined;
 }
 
@@ -44,22 +47,22 @@ function hasStores(dir: string): boolean {
 }
 
 const DAMAGED_SETTINGS = {
-  message: "the settings of the node cannot be read",
-  cure: "copy those of another node, and change id, listen, advertise, dir and dc",
+  message: "cannot read the node's settings",
+  cure: "copy another node's settings, and change id, listen, advertise, dir and dc",
 };
 
-/** Describes damage to the files that a cluster, or one of its nodes, has beside its stores. */
+/** Describes damage to the metadata files (all but the stores) of a cluster or one of its nodes. */
 export function clusterProblems(dir: string): FolderProblem[] {
   const { damaged, hasWhole } = ownershipsIn(dir);
   const cure = hasWhole
-    ? "start the node: it sets the file aside, and gets the ring from the others"
-    : "restore a copy; without one, the node starts with the first ring, and asks the others";
+    ? "start the node: it sets the damaged file aside, and fetches the ring from its peers"
+    : "restore a backup; without one, the node starts from the initial ring and queries its peers";
   const settings = filesIn(dir, SETTINGS_NAME).filter((file) => readSettings(file) === undefined);
   return [
     ...markProblems(dir),
     ...nodeListProblems(dir),
     ...settings.map((file) => ({ file, offset: 0, ...DAMAGED_SETTINGS })),
-    ...damaged.map((file) => ({ file, offset: 0, message: "it does not verify", cure })),
+    ...damaged.map((file) => ({ file, offset: 0, message: "the file fails verification", cure })),
   ];
 }
 
@@ -68,7 +71,7 @@ interface Ownerships {
   readonly hasWhole: boolean;
 }
 
-/** The files in which the nodes within the folder keep the ring. */
+/** Checks the ownership files, in which the nodes under the folder persist the ring. */
 export function ownershipsIn(dir: string): Ownerships {
   const files = filesIn(dir, OWNERSHIP_NAME);
   const damaged = files.filter((file) => !isOwnershipWhole(fs.readFileSync(file)));
@@ -77,7 +80,7 @@ export function ownershipsIn(dir: string): Ownerships {
 
 function nodeListProblems(dir: string): FolderProblem[] {
   const file = path.join(dir, NODE_LIST_NAME);
-  // A node that `cluster up` has started left its process id.
+  // Every node started by `cluster up` has a pid file.
   const hadNodes = fs.readdirSync(dir).some((id) => {
     return [SETTINGS_NAME, "pid"].every((name) => fs.existsSync(path.join(dir, id, name)));
   });
@@ -85,18 +88,18 @@ function nodeListProblems(dir: string): FolderProblem[] {
   try {
     if (Array.isArray(nodesIn(dir))) return [];
   } catch {
-    // A list that cannot be read is reported below, like one without nodes.
+    // An unreadable node list is reported below, in the same way as one that lists no nodes.
   }
-  const state = isCluster(dir) ? "it does not list the nodes" : "it is missing";
-  const message = `${state}, and the cluster does not start without it`;
+  const state = isCluster(dir) ? "the file does not list the nodes" : "the file is missing";
+  const message = `${state}, and the cluster cannot start without it`;
   const cure =
     nodesBySettings(dir) === undefined
-      ? "restore a copy, or adapt that of another cluster"
-      : "`ringbench repair DIR --out NEW` writes it from the settings of the nodes";
+      ? "restore a backup, or adapt the node list of another cluster"
+      : "run `ringbench repair DIR --out NEW` to rebuild it from the nodes' settings";
   return [{ file, offset: 0, message, cure }];
 }
 
-/** The mark and the ring of a cluster that runs within a benchmark. */
+/** Checks the marker file and the ring file of a cluster that was run by a benchmark. */
 function markProblems(dir: string): FolderProblem[] {
   const mark = path.join(dir, MARK_NAME);
   const ring = path.join(dir, RING_NAME);
@@ -104,14 +107,14 @@ function markProblems(dir: string): FolderProblem[] {
   if (!isMarked && !fs.existsSync(mark) && !fs.existsSync(ring)) return [];
   const problems: FolderProblem[] = [];
   if (!isMarked) {
-    const message = "the mark of the cluster cannot be read";
-    const cure = "restore a copy, or load the cluster again";
+    const message = "cannot read the cluster's marker file";
+    const cure = "restore a backup, or load the cluster again";
     problems.push({ file: mark, offset: 0, message, cure });
   }
   try {
     decodeRing(fs.readFileSync(ring, "utf8"));
   } catch (error) {
-    const cure = "restore a copy: only this file says which node has which key";
+    const cure = "restore a backup: only this file records which node owns which key";
     problems.push({ file: ring, offset: 0, message: (error as Error).message, cure });
   }
   return problems;

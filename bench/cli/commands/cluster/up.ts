@@ -44,8 +44,8 @@ Examples:
   $ ringbench cluster up --nodes 5 --dc eu:3,us:2 --engine lsm --dir wide
   $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
 
-The cluster of an existing folder keeps its nodes and settings (DIR/ID/node.yaml);
-of the flags only --port changes it.`;
+A cluster in an existing folder keeps its nodes and settings (DIR/ID/node.yaml);
+--port is the only flag that changes them.`;
 
 const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
 const CALLS = ["stream", "unary"] as const;
@@ -73,14 +73,17 @@ interface UpFlags {
 export function upCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("up")
     .description("start all nodes on this machine, and stop them on Ctrl-C")
-    .option("--nodes <n>", "how many", "3")
-    .option("--dc <name:n,...>", "how many in each data centre (default: all in dc1)")
-    .option("--engine <name>", "their storage engine", "lsm")
-    .requiredOption("--dir <dir>", "their folder; existing data is kept")
-    .option("--n <n>", "N: replicas of a key in each data centre (default: 3, or as many as nodes)")
+    .option("--nodes <n>", "number of nodes", "3")
+    .option("--dc <name:n,...>", "number of nodes per data centre (default: all in dc1)")
+    .option("--engine <name>", "storage engine of the nodes", "lsm")
+    .requiredOption("--dir <dir>", "folder of the cluster; existing data is kept")
+    .option(
+      "--n <n>",
+      "N: replicas per key in each data centre (default: 3, at most the node count)",
+    )
     .option("--durability <level>", DURABILITIES.join(", "), "os")
     .option("--conflicts <policy>", CONFLICTS.join(", "), "dvv")
-    .option("--cache-bytes <bytes>", "of each node, for caches and in-memory tails", "64MiB")
+    .option("--cache-bytes <bytes>", "memory per node for caches and in-memory tails", "64MiB")
     .option(
       "--autoscale <min..max>",
       "add and remove nodes by load, within this range per data centre",
@@ -90,18 +93,28 @@ export function upCommand(context: CliContext, done: (exit: Exit) => void): Comm
       "target load of a node with --autoscale, in requests per second",
       "20000",
     )
-    .option("--replica-calls <how>", `${CALLS.join(" or ")}: a slow baseline to measure`, "stream")
+    .option(
+      "--replica-calls <how>",
+      `${CALLS.join(" or ")} gRPC calls; unary is a slow baseline`,
+      "stream",
+    )
     .option("--delay-ms <n>", "network delay between nodes, and from clients", "0")
     .option(
       "--port <port>",
-      `of the first node; the others follow (default: ${PORT}, or the next that are free)`,
+      `port of the first node; later nodes count up (default: ${PORT}, or the next free ports)`,
     )
-    .option("--json", "one line when all serve: {dir, nodes: [{id, address, pid, dc, cluster}]}")
+    .option(
+      "--json",
+      "print one line once all nodes are up: {dir, nodes: [{id, address, pid, dc, cluster}]}",
+    )
     .addHelpText("after", EXAMPLE)
     .action(async (flags: UpFlags) => done(await up(context, flags)));
 }
 
-/** Throws UsageError and ClusterError CLUSTER_SETTINGS. */
+/**
+ * Builds the cluster configuration from the flags. Throws UsageError, or ClusterError with the code
+ * CLUSTER_SETTINGS.
+ */
 function shapeOf(flags: UpFlags): ProcessClusterShape {
   const nodes = centresOf(flags);
   const most = Math.min(...Object.values(nodes));
@@ -128,7 +141,9 @@ function shapeOf(flags: UpFlags): ProcessClusterShape {
 async function up(context: CliContext, flags: UpFlags): Promise<Exit> {
   const shape = shapeOf(flags);
   const lock = await lockPorts(context.timer, () => {
-    context.warn("another cluster is starting on this machine: this one waits for its ports");
+    context.warn(
+      "another cluster is starting on this machine: waiting until it has bound its ports",
+    );
   });
   try {
     return await serve(context, flags, shape, lock);
@@ -137,7 +152,9 @@ async function up(context: CliContext, flags: UpFlags): Promise<Exit> {
   }
 }
 
-/** @param lock released when all nodes have their ports. */
+/**
+ * @param lock the port allocation lock, which is released once all nodes have bound their ports.
+ */
 async function serve(
   context: CliContext,
   flags: UpFlags,
@@ -149,21 +166,21 @@ async function serve(
   let isToClear = isEmpty(dir);
   if (isNew) {
     if (fs.existsSync(path.join(dir, MARK_NAME))) {
-      throw new UsageError(`${dir} holds the store of an engine: choose another folder`);
+      throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
     }
     checkNodeEngine(await loadEngine(shape.engine));
   }
   await layOut(dir, shape);
   const running = nodesIn(dir).find(({ id }) => pidOf(dir, id) !== undefined);
   if (running !== undefined) {
-    const cure = `\`${context.program} cluster down --dir ${shellWord(dir)}\` stops them`;
-    throw new UsageError(`nodes of ${dir} run already, ${running.id} among them: ${cure}`);
+    const cure = `stop them with \`${context.program} cluster down --dir ${shellWord(dir)}\``;
+    throw new UsageError(`nodes in ${dir} are already running, including ${running.id}: ${cure}`);
   }
   const ports = nodesIn(dir).map(({ address }) => portOf(address));
   if (isNew) {
     if (ports.some((port, i) => port !== shape.port + i)) {
-      const what = `not all ports from ${shape.port} on are free`;
-      context.warn(`${what}: the nodes take ${ports.join(", ")}`);
+      const what = `some ports from ${shape.port} upwards are in use`;
+      context.warn(`${what}: using ports ${ports.join(", ")}`);
     }
   } else if (shape.isPortFixed && ports[0] !== shape.port) await movePorts(dir, shape.port);
   else await checkPorts(dir);
@@ -194,24 +211,26 @@ async function serve(
   return Exit.ok;
 }
 
-/** Short reaction times, since a node on the same machine starts within seconds. */
+/**
+ * Parses the autoscaling flags. Reaction times are short, since a local node starts within seconds.
+ */
 function autoscaleOf({ autoscale, nodeRequests }: UpFlags) {
   if (autoscale === undefined) return {};
   const [min = "", max = ""] = autoscale.split("..");
   const range = { min: 1, max: NODES_MAX };
   const limits = {
-    min: parseCount("--autoscale, its minimum,", min, range),
-    max: parseCount("--autoscale, its maximum,", max, range),
+    min: parseCount("the minimum of --autoscale", min, range),
+    max: parseCount("the maximum of --autoscale", max, range),
   };
   const requestsPerSecond = parseCount("--node-requests", nodeRequests, { min: 1 });
   const times = { intervalMs: 1000, smoothingMs: 5000, coolDownMs: 15_000 };
   return { autoscale: { ...limits, requestsPerSecond, ...times } };
 }
 
-/** Reports nodes that end or come back. It does not restart them. */
+/** Reports nodes that exit or come back up. It does not restart them. */
 async function watchNodes(context: CliContext, dir: string, signal: AbortSignal): Promise<void> {
   const down = new Set<string>();
-  /** Nodes that were started. One that is being added is in the list before. */
+  /** Nodes that have been seen running. A node that is being added is listed before it starts. */
   const started = new Set(nodesIn(dir).map(({ id }) => id));
   /** Process ids of running nodes, cached since looking up a process is slow on some systems. */
   const pids = new Map<string, number>();
@@ -231,12 +250,14 @@ async function watchNodes(context: CliContext, dir: string, signal: AbortSignal)
       if (isDown) down.add(id);
       else down.delete(id);
       const start = `${context.program} cluster start ${id} --dir ${shellWord(dir)}`;
-      context.warn(isDown ? `${id} has ended; \`${start}\` starts it again` : `${id} runs again`);
+      context.warn(
+        isDown ? `${id} has exited; restart it with \`${start}\`` : `${id} is running again`,
+      );
     }
   }
 }
 
-/** Resolves after this time, or at once when the signal is aborted. */
+/** Resolves after `ms` milliseconds, or as soon as the signal is aborted. */
 export function sleepUntil({ timer }: CliContext, ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
@@ -253,7 +274,10 @@ export function sleeper({ timer }: CliContext): (ms: number) => Promise<void> {
   return (ms) => new Promise<void>((resolve) => void timer.after(ms * 1e6, resolve));
 }
 
-/** Reports which nodes cannot reach each other yet, and finally that all serve. */
+/**
+ * Waits until all nodes can reach each other, reporting those that cannot yet, and then announces
+ * that the cluster is up.
+ */
 async function tellWhole(
   context: CliContext,
   flags: UpFlags,
@@ -271,7 +295,10 @@ async function tellWhole(
   tellStarted(context, flags, started);
 }
 
-/** Prints the connection string, which names the cluster so that clients refuse any other one. */
+/**
+ * Prints the connection string. It includes the cluster's name, so that clients refuse to connect
+ * to a different cluster.
+ */
 function tellStarted(context: CliContext, { dir, json }: UpFlags, nodes: readonly StartedNode[]) {
   const [{ cluster, address }] = nodes as [StartedNode];
   const line = `export ${CLUSTER_VARIABLE}=${cluster}@${address}\n`;
@@ -282,7 +309,9 @@ function tellStarted(context: CliContext, { dir, json }: UpFlags, nodes: readonl
     return;
   }
   const lines = nodes.map(({ id, address, pid, dc }) => `${id}  ${address}  ${dc}  pid ${pid}\n`);
-  context.out(`${lines.join("")}All serve. Ctrl-C stops them; their data stays.\n`);
+  context.out(
+    `${lines.join("")}All nodes are serving. Press Ctrl-C to stop them; their data is kept.\n`,
+  );
   context.out(`For clients in another shell:\n${line}`);
 }
 
@@ -292,5 +321,7 @@ function centresOf({ nodes, dc }: UpFlags): Record<string, number> {
   const centres = parseCentres(dc);
   const sum = Object.values(centres).reduce((a, b) => a + b, 0);
   if (sum === all) return centres;
-  throw new UsageError(`--dc has ${sum} nodes in all, and --nodes says ${all}: make them agree`);
+  throw new UsageError(
+    `--dc lists ${sum} nodes in total, but --nodes is ${all}: the numbers must match`,
+  );
 }

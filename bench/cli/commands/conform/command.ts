@@ -38,7 +38,7 @@ Examples:
   $ ringbench conform hashlog --no-bench --json
   $ ringbench conform ./my-policy.ts
 
-MODULE is a file, a package that is installed here, or an engine of ringbench. It exports an
+MODULE is a file, a locally installed package, or a built-in engine. It exports an
 EngineModule as \`engine\`, or a CompactionPolicy as \`policy\`. Exit code 1 when a rule is
 broken.`;
 
@@ -55,15 +55,18 @@ export function conformVerb(context: CliContext, done: (exit: Exit) => void): Co
   return new Command("conform")
     .argument("[module]", "the engine or compaction policy: a file, a package or a name")
     .option("--seed <n>", "seed of the random cases", "1")
-    .option("--filter <text>", "only cases whose name contains it, and no benchmark")
-    .option("--timeout <seconds>", "how long one case may take", "60")
-    .option("--no-bench", "leave the benchmark out")
-    .option("--dir <dir>", "where the data goes, removed at the end", "results")
-    .option("--json", "one JSON document on standard output")
+    .option(
+      "--filter <text>",
+      "run only cases whose name contains the text, and skip the benchmark",
+    )
+    .option("--timeout <seconds>", "time limit per case", "60")
+    .option("--no-bench", "skip the benchmark")
+    .option("--dir <dir>", "folder for temporary data, removed afterwards", "results")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (module: string | undefined, flags: ConformFlags) => {
       if (module === undefined)
-        throw new UsageError("conform needs <module>, the engine or policy to test");
+        throw new UsageError("conform requires <module>, the engine or policy to test");
       done(await conform(context, module, flags));
     });
 }
@@ -100,7 +103,7 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
     });
     display.clear();
     const found = documentOf(context.program, specifier, seed, report);
-    // The short benchmark would hardly compact anything.
+    // Policies are not benchmarked, because the short benchmark would hardly trigger compactions.
     const isEngine = found.policy === undefined;
     const withBench = flags.bench && flags.filter === undefined && isEngine;
     const benchmark =
@@ -124,22 +127,22 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
   }
 }
 
-/** The error for an engine that did not answer its first call of `open` before the cases. */
+/** Creates the error for an engine whose first `open` call, before any case has run, times out. */
 function openHangs(specifier: string, deadlineMs: number, cause: unknown): EngineError {
   return new EngineError(
     "ENGINE_UNAVAILABLE",
-    `engine ${specifier}: \`open\` hangs, or the module does when it is imported: ` +
-      `no answer within ${deadlineMs / 1000} s; fix it, or raise --timeout`,
+    `engine ${specifier}: \`open\` or the import of the module hangs: no response within ` +
+      `${deadlineMs / 1000} s; fix the engine, or raise --timeout`,
     { cause },
   );
 }
 
-/** Throws UsageError when no name contains the text of `--filter`. */
+/** Returns the cases whose name contains `filter`. Throws UsageError if there are none. */
 function chosenCases(cases: readonly ListedCase[], filter = ""): readonly ListedCase[] {
   const chosen = cases.filter(({ name }) => name.includes(filter));
   if (chosen.length > 0) return chosen;
   const topics = [...new Set(cases.map(({ name }) => name.split(":")[0]!))];
-  const unknown = unknownName("topic of a case", filter, topics);
+  const unknown = unknownName("case topic", filter, topics);
   throw new UsageError(`${unknown} (${topics.join(", ")})`);
 }
 
@@ -186,7 +189,7 @@ function exitOf(context: CliContext, document: ConformDocument, interrupted: boo
   if (document.failed > 0) {
     const rules = document.brokenRules.join(", ");
     const name = document.policy ?? document.engine;
-    context.warn(`${name} does not conform: ${document.failed} cases fail (${rules})`);
+    context.warn(`${name} does not conform: ${document.failed} cases failed (${rules})`);
     return Exit.bad;
   }
   if (interrupted) {
@@ -195,7 +198,7 @@ function exitOf(context: CliContext, document: ConformDocument, interrupted: boo
   }
   const errors = document.benchmark?.rows.reduce((sum, row) => sum + row.errors, 0) ?? 0;
   if (errors === 0) return Exit.ok;
-  context.warn(`${errors} operations of the benchmark failed`);
+  context.warn(`${errors} benchmark operations failed`);
   return Exit.bad;
 }
 
@@ -218,20 +221,20 @@ function conformText(document: ConformDocument, withBench: boolean): string {
     if (one.outcome !== "failed") continue;
     lines.push(`      rule ${one.rule}: ${one.ruleText}`);
     if (claims !== "") lines.push(`      claimed by ${claims}`);
-    lines.push(`      seen: ${one.message}`);
-    lines.push(`      again: ${one.repeat}`);
+    lines.push(`      observed: ${one.message}`);
+    lines.push(`      to reproduce: ${one.repeat}`);
   }
   lines.push("");
   const verdict = document.conforms ? "conforms" : "does not conform";
   const counts = `${passed} passed, ${failed} failed, ${notApplicable} not claimed or not testable`;
   lines.push(
-    `${oneLine(policy ?? engine)} ${partial ? "was not tested to the end" : verdict}: ${counts}`,
+    `${oneLine(policy ?? engine)} ${partial ? "was only partially tested" : verdict}: ${counts}`,
   );
   if (!document.conforms) {
     lines.push("Broken rules:");
     const texts = new Map(document.cases.map(({ rule, ruleText }) => [rule, ruleText]));
     for (const rule of document.brokenRules) lines.push(`  ${rule}: ${texts.get(rule)}`);
-    if (withBench) lines.push("No benchmark, since the engine is incorrect.");
+    if (withBench) lines.push("The benchmark was skipped, since the engine is incorrect.");
   }
   lines.push("");
   if (document.benchmark !== undefined) lines.push(benchmarkText(document.benchmark), "");
@@ -239,7 +242,7 @@ function conformText(document: ConformDocument, withBench: boolean): string {
 }
 
 const RECORDS = 30_000;
-/** Limit for each benchmark, so that a slow engine gives a partial row instead of a long wait. */
+/** Time limit per benchmark, so that a slow engine yields a partial row instead of a long wait. */
 const TIME_MAX = "5s";
 const CACHE = "32MiB";
 
@@ -255,7 +258,8 @@ interface BenchmarkOptions {
 
 /**
  * Runs a short benchmark, which shows whether the engine works in the harness, and its rough speed.
- * It uses the harness of `engines` with the durability `os`, or the first that the engine has.
+ * It uses the harness of `engines` with the durability `os`, or else the first level that the
+ * engine supports.
  */
 async function measureBriefly(
   context: CliContext,
@@ -279,7 +283,7 @@ async function measureBriefly(
       out: undefined,
       signal: interrupt.signal,
       emit: display.onEvent,
-      // The spec has no memory limit.
+      // This benchmark sets no memory limit, so no permission is needed.
       allowMemoryLimits: async () => {},
     },
   );
@@ -290,9 +294,10 @@ async function measureBriefly(
 
 function benchmarkText({ records, rows }: ConformBenchmark): string {
   const lines = [
-    `A short benchmark of ${formatCount(records)} records of ` +
-      `${dbBenchSuite.defaultValueBytes} bytes at ${rows[0]?.durability ?? "no level"}. ` +
-      "Indicative: compare with `ringbench engines`.",
+    `Short benchmark with ${formatCount(records)} records of ` +
+      `${dbBenchSuite.defaultValueBytes} bytes, durability ` +
+      `${rows[0]?.durability ?? "unknown"}. Indicative only: use ` +
+      "`ringbench engines` to compare engines.",
   ];
   for (const row of rows) {
     const p99 = row.latencyNs === undefined ? "" : `, p99 ${formatNanoseconds(row.latencyNs.p99)}`;
@@ -304,7 +309,7 @@ function benchmarkText({ records, rows }: ConformBenchmark): string {
   return lines.join("\n");
 }
 
-/** Plain output has a line after this many cases. */
+/** Non-interactive output prints one progress line per this many cases. */
 const CASES_PER_STEP = 10;
 
 /** Shows the current case, so that the user sees where the suite hangs. */
@@ -324,7 +329,7 @@ class CaseProgress {
     this.#display.printLine(`${title}: ${cases} cases`);
   }
 
-  /** Shows no share, since a few cases take most of the time. */
+  /** Shows no progress fraction, since a few cases take most of the time. */
   begin(name: string): void {
     this.#number++;
     this.#display.showStatus(`${this.#count} ${name} ...`);

@@ -1,4 +1,4 @@
-// `ringbench doctor`: checks whether this machine is fit for benchmarks, and suggests remedies.
+// `ringbench doctor`: checks whether this machine is suitable for benchmarks, and suggests fixes.
 
 import { Command } from "commander";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
@@ -19,8 +19,8 @@ Examples:
   $ ringbench doctor
   $ ringbench doctor --dir /mnt/data --json
 
-Takes about five seconds, and changes no setting. Exit code 0 if the machine is fit, 1 if a problem
-would distort results, 2 if too little could be measured.`;
+Takes about five seconds, and changes no settings. Exit code 0 if the machine is suitable, 1 if a
+problem would distort results, 2 if too little could be measured.`;
 
 interface DoctorFlags {
   readonly dir?: string;
@@ -29,8 +29,8 @@ interface DoctorFlags {
 
 export function doctorVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("doctor")
-    .option("--dir <dir>", "folder for the data of benchmarks", "results")
-    .option("--json", "one JSON document on standard output")
+    .option("--dir <dir>", "folder that will hold the benchmark data", "results")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: DoctorFlags) => {
       done(await doctor(context, flags));

@@ -1,8 +1,8 @@
-// The text of `doctor`: one line per check, with its remedy below.
+// Formats the output of `doctor`: one line per check, with the suggested fix below it.
 
 import { type Check, type Fitness, fitnessOf, isDecisive } from "../../../doctor/check.ts";
 
-/** @param checks the worst first. */
+/** @param checks sorted with the worst result first. */
 export function doctorText(checks: readonly Check[]): string {
   const width = Math.max(...checks.map(({ name }) => name.length));
   const lines = checks.flatMap((check) => {
@@ -17,7 +17,7 @@ export function doctorText(checks: readonly Check[]): string {
 const MARKS = { good: "good", poor: "poor", unknown: " ?  " } as const;
 
 const VERDICTS: Readonly<Record<Fitness, string>> = {
-  fit: "This machine is fit to benchmark on.",
-  unfit: "This machine is not fit to benchmark on: fix what is POOR.",
-  "cannot tell": "No problem was found, but some checks gave no result.",
+  fit: "This machine is suitable for benchmarking.",
+  unfit: "This machine is not suitable for benchmarking: fix the checks marked POOR.",
+  "cannot tell": "No problem was found, but some checks were inconclusive.",
 };

@@ -26,7 +26,7 @@ export function enginesVerb(context: CliContext, done: (exit: Exit) => void): Co
 async function compare(context: CliContext, command: Command, spec: Spec): Promise<Exit> {
   const flags = command.opts<EnginesFlags>();
   const { dir, keep, out, statsIntervalSeconds: interval } = flags;
-  if (flags.schema) throw new UsageError("--schema is for --suite faults");
+  if (flags.schema) throw new UsageError("--schema requires --suite faults");
   const intervalLines =
     interval === undefined
       ? undefined

@@ -1,4 +1,5 @@
-// `ringbench engines --suite faults`: prints which engines report damage, and which do not.
+// `ringbench engines --suite faults`: injects storage faults, and prints which engines detect the
+// damage and which do not.
 
 import type { Command } from "commander";
 import { type FaultRow, liesOf } from "../../../../reports/model/fault-result.ts";
@@ -38,7 +39,7 @@ export async function runFaultSuite(
   };
   const onRow = (row: FaultRow) => {
     const { engine, fault, cases } = row;
-    const found = cases === 0 ? "not tried" : `${formatCount(cases)} cases, ${liesOf(row)} wrong`;
+    const found = cases === 0 ? "not tested" : `${formatCount(cases)} cases, ${liesOf(row)} wrong`;
     done++;
     display.showStep(`[${done}/${total}] ${engine} ${fault}: ${found}`, done / total);
   };

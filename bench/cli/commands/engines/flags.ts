@@ -40,18 +40,20 @@ Engines: ${engineNames().join(", ")}, or the path or package of your own.
 ${SUITES.map((suite) => `Benchmarks of ${suite.name}: ${suite.benchmarks.join(", ")}.`).join("\n")}
 ${PATTERNS.map(({ name, description }) => `  ${name}: ${description}`).join("\n")}
 Benchmarks of faults: ${FAULT_NAMES.join(", ")}.
-Benchmarks can be listed twice: readrandom,readrandom gives readrandom and readrandom#2. To repeat
-all runs use --repeat.
-Without --suite and --db-bench only ${dbBenchSuite.defaults.join(", ")} run.
+A benchmark can be listed twice: readrandom,readrandom runs readrandom and readrandom#2. To repeat
+all runs, use --repeat.
+Without --suite or --db-bench, only ${dbBenchSuite.defaults.join(", ")} run.
 With --rival, a readrandom after writes is also measured during compactions (readafterwrites).
-Engine null stores nothing, and measures the harness.
-With --nodes every engine also runs as a cluster in this process; not in suite db_bench.
+The null engine stores nothing; it measures the overhead of the harness.
+With --nodes, every engine also runs as an in-process cluster, except in the db_bench suite.
 Sources and properties of the workloads: docs/workloads.md.
 Settings of the engines, and their defaults: \`ringbench settings\`, or docs/settings.md.
-Most settings take several values, as --value 400,1KiB; all combinations are measured.
-To continue an interrupted comparison, repeat the command with the same --out.`;
+Most settings accept a list, such as --value 400,1KiB; all combinations are measured.
+To resume an interrupted comparison, repeat the command with the same --out.`;
 
-/** The flags that the command reads itself; the method reads the others from the spec. */
+/**
+ * The flags that the command reads directly. `prepareEngines` reads all other flags from the spec.
+ */
 export interface EnginesFlags {
   readonly suite: string;
   readonly histogram?: true;
@@ -64,7 +66,7 @@ export interface EnginesFlags {
   readonly schema?: true;
 }
 
-/** The command without its action. */
+/** Defines the command with its flags and help, but without an action. */
 export function enginesCommand(): Command {
   const own = [...SUITE_FIELDS, ...DETAIL_FIELDS, WITH_CODE];
   const settings = FIELDS_WITHOUT_CLUSTER.all.filter((field) => !own.includes(field));
@@ -76,26 +78,31 @@ export function enginesCommand(): Command {
     ...settings,
     ...DETAIL_FIELDS,
   ])
-    .option("--dir <dir>", "where the data goes, removed at the end (default: --out, or results)")
+    .option(
+      "--dir <dir>",
+      "folder for temporary data, removed afterwards (default: --out, or results)",
+    )
     .option(...KEEP)
     .option(...DRY_RUN)
     .option(...SAVE)
     .option(WITH_CODE.flag, WITH_CODE.text)
-    .option("--out <dir>", "write the report there")
-    .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of the document of --suite faults");
+    .option("--out <dir>", "write the report to this folder")
+    .option("--json", "print the result as one JSON document")
+    .option("--schema", "print the JSON Schema of the output of --suite faults");
   return addFields(command, cluster).addHelpText("after", EXAMPLE);
 }
 
 /** Throws UsageError for a flag that would have no effect. */
 export function checkFaultFlags(command: Command): void {
   if (command.getOptionValue("dryRun") === true) {
-    const why = "its cases are known only once a store has been made";
-    throw new UsageError(`--suite faults has no --dry-run, since ${why}: limit it with --time`);
+    const why = "its cases are known only after a store has been created";
+    throw new UsageError(
+      `--suite faults does not support --dry-run, since ${why}: use --time to limit the run`,
+    );
   }
   const given = command.options.filter((option) => {
     return command.getOptionValueSource(option.attributeName()) === "cli";
   });
   const idle = given.find((option) => !FAULT_FLAGS.has(option.attributeName()));
-  if (idle !== undefined) throw new UsageError(`${idle.long} has no effect in --suite faults`);
+  if (idle !== undefined) throw new UsageError(`${idle.long} has no effect with --suite faults`);
 }

@@ -1,4 +1,5 @@
-// `ringbench gate ab`: measures two versions alternately on one machine until the result is clear.
+// `ringbench gate ab`: measures two versions alternately on one machine until the result is
+// conclusive.
 
 import path from "node:path";
 import { Command } from "commander";
@@ -49,7 +50,7 @@ Examples:
 
 The command after -- runs in both versions, each time in a new process. Default:
 ${DEFAULT_WORDS.join(" ")}.
-Its paths are relative to the version. A folder is measured as it is, a commit in a worktree.`;
+Paths in it are relative to each version. A folder is measured in place, a commit in a worktree.`;
 
 interface AbFlags extends RulesFlags, OutputFlags {
   readonly base?: string;
@@ -64,18 +65,21 @@ interface AbFlags extends RulesFlags, OutputFlags {
 export function abCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("ab")
     .description("compare two versions, and confirm differences in a second round")
-    .argument("[command...]", "what is measured: engines or run, with their flags, behind --")
+    .argument("[command...]", "the command to measure, after --: engines or run, with its flags")
     .option(
       "--base <version>",
-      "old version: a folder, or a commit, branch or tag (default: where head left the " +
-        "default branch; on that branch, the last commit, or without changes the one before)",
+      "old version: a folder, commit, branch or tag (default: the merge base with the " +
+        "default branch; on that branch, the last commit, or its parent if nothing is modified)",
     )
     .option("--head <version>", "new version", ".")
     .option("--runs <n>", "maximum number of runs per version and round", "20")
-    .option("--together", "run both at the same time on one core, for noisy machines; Linux")
-    .option("--build <command>", "builds a version in its folder (default: npm ci, for a commit)")
-    .option("--base-env <name=value>", "for the processes of base; repeatable", collect, [])
-    .option("--head-env <name=value>", "for those of head; repeatable", collect, [])
+    .option("--together", "run both concurrently on one core, for noisy machines (Linux only)")
+    .option(
+      "--build <command>",
+      "command that builds a version in its folder (default for a commit: npm ci)",
+    )
+    .option("--base-env <name=value>", "environment variable for base; repeatable", collect, [])
+    .option("--head-env <name=value>", "environment variable for head; repeatable", collect, [])
     .option("--save <file>", "save the command as an experiment file");
   return addOutputs(addRules(command))
     .addHelpText("after", EXAMPLE)
@@ -102,7 +106,7 @@ async function compareVersions(
   const judging = { ...options, rules };
   const found = baseOf({ given: flags.base ?? "", head: flags.head, env: process.env });
   if (found === undefined) {
-    context.warn("nothing to compare with: there is no commit before this one");
+    context.warn("nothing to compare with: this commit has no parent");
     tellVerdict("new");
     return Exit.ok;
   }
@@ -121,14 +125,15 @@ async function compareVersions(
     return made;
   };
   try {
-    // Head is built before base is checked out below it, since its compiler could include base.
+    // Head is built before base is checked out inside head's folder, since head's compiler could
+    // otherwise pick up base's files.
     const head = checkout("head", flags.head);
     await head.build(flags.build, signal);
     const base = checkout("base", found.version);
     const buildBase = () => base.build(flags.build, signal);
     const dirs = { base: base.dir, head: head.dir, signal, buildBase };
     const old = await wordsOfBase(words, dirs);
-    if (old !== words) context.warn("base lacks an engine that head has: it is new");
+    if (old !== words) context.warn("base is missing an engine that head has: treating it as new");
     const measure = measureOf({ base, head }, { words, old, env, signal, ...flags });
     const judgement = await runTrial({
       ...judging,
@@ -154,7 +159,7 @@ async function compareVersions(
 
 interface Measuring {
   readonly words: readonly string[];
-  /** Arguments of base: those engines that base has; undefined if it has none of them. */
+  /** Arguments for base, restricted to the engines that exist in base; undefined if none does. */
   readonly old: readonly string[] | undefined;
   readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
   readonly signal: AbortSignal;
@@ -170,8 +175,8 @@ function measureOf(versions: Readonly<Record<Side, Checkout>>, measuring: Measur
     const program = isOwn ? programIn(dir) : undefined;
     return { dir, program, words, env: env[side], signal };
   };
-  // If base has none of the engines, a second head runs instead, so that head's figures are taken
-  // under the same load as in later comparisons.
+  // If base has none of the engines, a second copy of head runs in its place, so that head is
+  // measured under the same machine load as in later comparisons.
   const base = old === undefined ? runOf("head") : { ...runOf("base"), words: old };
   const sides = { base, head: runOf("head") };
   const measure = measuring.together ? together(sides) : inTurn((side) => measureRun(sides[side]));
@@ -186,13 +191,13 @@ function parseEnv(flag: string, pairs: readonly string[]): Record<string, string
   return Object.fromEntries(
     pairs.map((pair) => {
       const at = pair.indexOf("=");
-      if (at < 1) throw new UsageError(`${flag} "${pair}" is not NAME=VALUE`);
+      if (at < 1) throw new UsageError(`${flag} must be NAME=VALUE, got "${pair}"`);
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),
   );
 }
 
-/** @param maxRuns the largest number of runs per version and round */
+/** Wraps `measure` so that it displays progress. `maxRuns` is the limit per version and round. */
 function withProgress(
   measure: MeasurePair,
   display: ProgressDisplay,
@@ -201,7 +206,7 @@ function withProgress(
   const pairsByRound = { 1: 0, 2: 0 };
   return async (order, round) => {
     const prefix = round === 1 ? "" : "second round, ";
-    const describe = (pairs: number) => `${prefix}${pairs} of at most ${maxRuns} runs of each`;
+    const describe = (pairs: number) => `${prefix}${pairs} of at most ${maxRuns} runs per version`;
     if (pairsByRound[round] === 0) display.showStatus(describe(0), 0);
     const pair = await measure(order, round);
     const pairs = ++pairsByRound[round];
@@ -217,5 +222,8 @@ function formatLook({ runs, judgement }: Look): string {
     const percent = (100 * (ratio - 1)).toFixed(1);
     return `${name} ${ratio > 1 ? "+" : ""}${percent} %`;
   });
-  return `after ${runs} runs of each: ${changes.length === 0 ? "all is new" : changes.join(", ")}`;
+  return (
+    `after ${runs} runs per version: ` +
+    `${changes.length === 0 ? "all metrics are new" : changes.join(", ")}`
+  );
 }

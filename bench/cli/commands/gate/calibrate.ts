@@ -1,4 +1,5 @@
-// `ringbench gate calibrate`: measures the noise between runs, and which slowdown a gate detects.
+// `ringbench gate calibrate`: measures the noise between runs, and the smallest slowdown that a
+// gate can detect.
 
 import { Command } from "commander";
 import { spread } from "../../../../reports/analysis/groups.ts";
@@ -30,14 +31,14 @@ import {
 } from "./flags.ts";
 
 const RUN_COUNTS = [6, 10, 15, 20, 30];
-/** Fewer runs do not allow an estimate of the noise. */
+/** The noise cannot be estimated from fewer runs. */
 const RUNS_MIN = 8;
 
 const PAIRS = 200;
 const POWER = 0.95;
-/** Added noise, as a fraction of the noise between runs. */
+/** Noise added to each bootstrap sample, as a fraction of the noise between runs. */
 const SMOOTHING = 0.25;
-/** Upper limit of the search; larger changes are obvious without a gate. */
+/** Largest slowdown factor that is searched; larger changes are obvious without a gate. */
 const LARGEST = 4;
 const HALVINGS = 9;
 
@@ -47,7 +48,7 @@ Examples:
   $ ringbench gate calibrate --runs 30 -- engines --engines lsm --suite ycsb --benchmarks workloada
   $ ringbench gate calibrate --result base.json
 
-The table has the smallest slowdown that gate compare finds in 19 of 20 cases, by runs per version.
+The table shows the smallest slowdown that gate compare detects 19 times in 20, by runs per version.
 \`ringbench doctor\` finds sources of noise. Default command: ${DEFAULT_WORDS.join(" ")}.`;
 
 interface CalibrateFlags extends RulesFlags {
@@ -59,16 +60,16 @@ interface CalibrateFlags extends RulesFlags {
 export function calibrateCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("calibrate")
     .description("find the smallest change that can be detected on this machine")
-    .argument("[command...]", "what is measured: engines or run, with their flags, behind --")
-    .option("--runs <n>", "each in a process of its own", "20")
-    .option("--result <file>", "take the runs of this result, and measure nothing");
+    .argument("[command...]", "the command to measure, after --: engines or run, with its flags")
+    .option("--runs <n>", "number of runs, each in a separate process", "20")
+    .option("--result <file>", "use the runs of this result instead of measuring");
   return addRules(command)
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (words: string[], flags: CalibrateFlags) => {
       const set = await runsOf(context, words, flags);
       if (set === undefined) {
-        context.warn("interrupted: too few runs for an answer");
+        context.warn("interrupted: too few runs to estimate the noise");
         done(Exit.interrupted);
         return;
       }
@@ -78,14 +79,18 @@ export function calibrateCommand(context: CliContext, done: (exit: Exit) => void
       const metrics = pairs.map(({ base }) => base);
       const zero = metrics.find(({ values }) => values.some((value) => value <= 0));
       if (zero !== undefined) {
-        context.warn(`${zero.name} is 0 in some runs, so it has no relative noise: leave it out`);
+        context.warn(
+          `${zero.name} is 0 in some runs, so its relative noise is ` +
+            "undefined: exclude it with --metrics",
+        );
         done(Exit.cannotTell);
         return;
       }
       const fewest = Math.min(...metrics.map(({ values }) => values.length));
       if (metrics.length === 0 || fewest < RUNS_MIN) {
         context.warn(
-          `${metrics.length === 0 ? 0 : fewest} runs are too few: take ${RUNS_MIN} or more`,
+          `too few runs: at least ${RUNS_MIN} are required, got ` +
+            `${metrics.length === 0 ? 0 : fewest}`,
         );
         done(Exit.cannotTell);
         return;
@@ -106,7 +111,10 @@ async function runsOf(
   flags: CalibrateFlags,
 ): Promise<RunSet | undefined> {
   if (flags.result !== undefined) {
-    if (words.length > 0) throw new UsageError("--result has its runs: leave the command out");
+    if (words.length > 0)
+      throw new UsageError(
+        "--result cannot be combined with a command to measure: remove one of them",
+      );
     return readRunSet(flags.result);
   }
   const command = await measuredWords(context, words);
@@ -167,9 +175,9 @@ function percent(fraction: number): number {
 
 interface Calibration {
   readonly metric: MetricRuns;
-  /** Standard deviation between runs / their mean. */
+  /** Coefficient of variation: the standard deviation between runs divided by their mean. */
   readonly variation: number;
-  /** Smallest detected slowdown by runs per side, 0.1 for 10 %; undefined above 300 %. */
+  /** Smallest detectable slowdown (0.1 is 10 %) by runs per version; undefined above 300 %. */
   readonly smallest: ReadonlyMap<number, number | undefined>;
 }
 
@@ -179,12 +187,12 @@ interface Calibration {
  * Steps, for each metric and number of runs:
  *  1. Draw two sets from the runs, with replacement and a little noise, as runs never repeat
  *     exactly (a smoothed bootstrap; Silverman, 1986).
- *  2. Slow one of them down, and judge.
+ *  2. Slow one set down, and evaluate the pair as the gate would.
  *  3. The result is the smallest slowdown found in 19 of 20 such pairs. A binary search uses the
  *     same draws at each step, which makes the detection rate monotonic.
  *
- * @param metrics of one version, at least 2 runs each; judged together, as a gate does
- * @param runCounts numbers of runs per side
+ * @param metrics metrics of one version, with at least 2 runs each; evaluated together, as in a
+ * gate @param runCounts the numbers of runs per version to try
  */
 function calibrate(
   metrics: readonly MetricPair[],
@@ -206,7 +214,7 @@ function calibrate(
 
 type Pair = readonly [base: readonly number[], head: readonly number[]];
 
-/** Implements step 1. */
+/** Draws pairs of bootstrap samples (step 1 in the comment of `calibrate`). */
 function drawPairs({ values }: MetricRuns, runs: number, random: Random): Pair[] {
   const spread = SMOOTHING * variationOf(values);
   const draw = () =>
@@ -217,14 +225,14 @@ function drawPairs({ values }: MetricRuns, runs: number, random: Random): Pair[]
   return Array.from({ length: PAIRS }, () => [draw(), draw()] as const);
 }
 
-/** Implements steps 2 and 3. */
+/** Searches for the smallest slowdown that is reliably detected (steps 2 and 3 of `calibrate`). */
 function smallestFound(
   metric: MetricRuns,
   pairs: readonly Pair[],
   metrics: number,
   rules: GateRules,
 ): number | undefined {
-  // The other metrics of the gate do not change, and only consume their part of the allowed error.
+  // The gate's other metrics do not change; they only use up their share of alpha (Bonferroni).
   const alpha = rules.alpha / metrics;
   const isReliable = (factor: number): boolean => {
     const slower = getMetric(metric).better === "higher" ? 1 / factor : factor;

@@ -32,7 +32,8 @@ Verdicts: regressed (exit 1), improved and unchanged (0), insufficient (2: more 
 Method, error rates, and use in CI: docs/gate.md.`;
 
 const ONE_PROCESS =
-  "runs within one process are not independent: gate ab, with a process for each, errs less often";
+  "runs within one process are not independent; gate ab uses a " +
+  "process per run, and is more reliable";
 
 export function gateVerb(context: CliContext, done: (exit: Exit) => void): Command {
   const verb = new Command("gate").helpCommand(false).addHelpText("after", EXAMPLE);
@@ -48,13 +49,15 @@ function compareCommand(context: CliContext, done: (exit: Exit) => void): Comman
   const command = new Command("compare")
     .description("compare two sets of runs: results of engines or run, or baselines")
     .argument("<base>", "old version: a result.json, its folder, or a baseline")
-    .argument("[head]", "new version; without it only the limits of --metrics are checked");
+    .argument("[head]", "new version; if omitted, only the limits in --metrics are checked");
   return addOutputs(addRules(command)).action(
     (base: string, head: string | undefined, flags: RulesFlags & OutputFlags) => {
       checkOutputs(flags);
       const options = judgementOptions(flags);
       if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
-        throw new UsageError('compare needs <head>, or limits alone: --metrics "p99 < 5 ms"');
+        throw new UsageError(
+          'compare requires <head>, unless every metric has a limit, as in --metrics "p99 < 5 ms"',
+        );
       }
       const before = readRunSet(base);
       const after = head === undefined ? before : readRunSet(head);
@@ -67,8 +70,8 @@ function compareCommand(context: CliContext, done: (exit: Exit) => void): Comman
 
 function baselineCommand(context: CliContext): Command {
   return new Command("baseline")
-    .description("print a baseline of results, small enough to commit")
-    .argument("<result...>", "a result.json, or its folder; of several, each is one run")
+    .description("condense results into a baseline that is small enough to commit, and print it")
+    .argument("<result...>", "a result.json or its folder; with several, each counts as one run")
     .action((given: string[]) => {
       const sets = given.map(readRunSet);
       context.out(baselineText(sets.length === 1 ? sets[0]! : mergeRuns(sets)));

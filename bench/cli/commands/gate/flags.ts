@@ -1,4 +1,5 @@
-// Shared parts of the `ringbench gate` commands: flags, input of run sets, and output of verdicts.
+// Code shared by the `ringbench gate` commands: common flags, reading run sets, and printing
+// verdicts.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -36,7 +37,7 @@ import { Exit, oneOf, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { mergeRepeatedFlags } from "../../flags/repeated-flags.ts";
 
-const HOW = "make one with `ringbench engines --repeat 10 --json`, or `ringbench run`";
+const HOW = "create a result with `ringbench engines --repeat 10 --json`, or `ringbench run`";
 
 const EXITS: Readonly<Record<GateVerdict, Exit>> = {
   regressed: Exit.bad,
@@ -46,7 +47,9 @@ const EXITS: Readonly<Record<GateVerdict, Exit>> = {
   new: Exit.ok,
 };
 
-/** Verdicts by severity: the named one fails the gate, and so do those after it. */
+/**
+ * Values of `--fail-on`, by increasing severity. The chosen verdict and later ones fail the gate.
+ */
 const FAILING = ["insufficient", "regressed"] as const;
 
 const VERBS = ["engines", "run"];
@@ -67,16 +70,17 @@ export function addRules(command: Command): Command {
   return command
     .option(
       "--metrics <metric,...>",
-      'what is gated: "p99 < 5 ms, memory within 20 %, errors = 0" (default: what the experiment ' +
-        "says, or throughput, p99 and p50, at most five in all, and settledOpsPerSec for writes)",
+      'metrics to gate: "p99 < 5 ms, memory within 20 %, errors = 0" (default: those in the ' +
+        "experiment, or else throughput, p99 and p50, at most five in total, plus " +
+        "settledOpsPerSec for writes)",
     )
     .option("--alpha <p>", "probability of a false alarm", String(DEFAULT_RULES.alpha))
     .option(
       "--min-change <percent>",
-      "smaller changes do not count",
+      "ignore changes smaller than this",
       String(100 * DEFAULT_RULES.minChange),
     )
-    .option("--allow-different", "compare results of different machines or settings");
+    .option("--allow-different", "allow results from different machines or settings");
 }
 
 export function judgementOptions(flags: RulesFlags): JudgementOptions {
@@ -95,17 +99,17 @@ export function judgementOptions(flags: RulesFlags): JudgementOptions {
 }
 
 /**
- * Reads a set of runs from a result, a folder with one, or a baseline.
+ * Reads a set of runs from a result file, a result folder, or a baseline.
  *
  * @throws UsageError when the file is not a result
- * @throws GateError for a result with damaged figures or other units
+ * @throws GateError for a result with corrupt values or unexpected units
  */
 export function readRunSet(given: string): RunSet {
-  if (!fs.existsSync(given)) throw new UsageError(`there is no ${given}: ${HOW}`);
+  if (!fs.existsSync(given)) throw new UsageError(`${given} does not exist: ${HOW}`);
   const file = resultFile(given);
   const text = readInput(file);
   if (text.trim() === "") throw new UsageError(`${path.relative("", file)} is empty: ${HOW}`);
-  // Some programs write NaN into JSON, which is invalid; it is read as a missing figure.
+  // Some programs write NaN, which is not valid JSON; it is read as a missing value.
   const clean = text.replace(/([:[,]\s*)(?:NaN|-?Infinity)(?=\s*[,\]}])/g, "$1null");
   try {
     const value = jsonOf(clean);
@@ -118,7 +122,7 @@ export function readRunSet(given: string): RunSet {
   }
 }
 
-/** Undefined for invalid JSON; the next parser reports the error. */
+/** Returns undefined for invalid JSON; `parseResult` then reports the error. */
 function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -127,7 +131,10 @@ function jsonOf(text: string): unknown {
   }
 }
 
-/** Whether a field exists only within results and baselines. */
+/**
+ * Whether the field occurs only in ringbench's results and baselines, and so identifies the file as
+ * one of them.
+ */
 function isOfOurs(field = ""): boolean {
   return /^(?:rows\[|groups\.\d|latencyUnit|baselineVersion)/.test(field);
 }
@@ -150,14 +157,14 @@ export interface OutputFlags {
 
 export function addOutputs(command: Command): Command {
   return command
-    .option("--summary <file>", "add a summary in Markdown (default: GITHUB_STEP_SUMMARY, if set)")
-    .option("--junit <file>", "write the verdicts as a test report")
+    .option("--summary <file>", "append a Markdown summary (default: GITHUB_STEP_SUMMARY, if set)")
+    .option("--junit <file>", "write the verdicts as a JUnit test report")
     .option(
       "--fail-on <verdict>",
-      "insufficient, or regressed to pass with too little data",
+      "insufficient, or regressed (which passes when there is too little data)",
       FAILING[0],
     )
-    .option("--json", "one JSON document on standard output");
+    .option("--json", "print the result as one JSON document");
 }
 
 /** Checks the output files before a long measurement. */
@@ -167,7 +174,11 @@ export function checkOutputs({ summary, junit, failOn }: OutputFlags): void {
   checkOutputFile("--junit", junit);
 }
 
-/** @param more additional keys of the JSON document */
+/**
+ * Writes the evaluation to all requested outputs, and returns the exit code.
+ *
+ * @param more additional fields of the JSON document
+ */
 export function tellJudgement(
   context: CliContext,
   judgement: Judgement,
@@ -188,16 +199,16 @@ export function tellJudgement(
   return isPassed ? Exit.ok : EXITS[judgement.verdict];
 }
 
-/** Writes the verdict as an output of the step on GitHub; does nothing elsewhere. */
+/** Sets the verdict as a step output in GitHub Actions; does nothing elsewhere. */
 export function tellVerdict(verdict: GateVerdict): void {
   const { GITHUB_OUTPUT: file } = process.env;
   if (file) fs.appendFileSync(file, `verdict=${verdict}\n`);
 }
 
 /**
- * Returns the arguments after `--` with repeated flags merged, and prints the notes about those,
- * since the output of the measuring processes is not shown. Rejects with UsageError for a command
- * that does not print a result.
+ * Returns the arguments after `--`, with repeated flags merged. Prints the notes about merged flags
+ * here, since the output of the measuring processes is hidden. Rejects with UsageError for a
+ * command that does not produce a result.
  */
 export async function measuredWords(
   context: CliContext,
@@ -205,11 +216,15 @@ export async function measuredWords(
 ): Promise<readonly string[]> {
   const words = given.length > 0 ? given : DEFAULT_WORDS;
   if (words[0] === "run" && words.some((word) => /^--out(?:=|$)/.test(word))) {
-    throw new UsageError("leave --out out: every run has a folder of its own, gone at its end");
+    throw new UsageError(
+      "--out is not supported in the measured command: each run uses its own temporary folder",
+    );
   }
   const [name = "", ...rest] = words;
   if (!VERBS.includes(name)) {
-    throw new UsageError(`"${name}" measures nothing: write -- ${VERBS.join(" ..., or -- ")} ...`);
+    throw new UsageError(
+      `"${name}" is not a command that can be measured: use -- ${VERBS.join(" ..., or -- ")} ...`,
+    );
   }
   const command =
     name === "run"

@@ -37,7 +37,7 @@ Examples:
   $ ringbench gate history --db runs.sqlite --metrics "readrandom p99" --out trends/
   $ ringbench gate history --series values.json --p 0.01 --min-magnitude 0.1 --json
 
-Exit 1: the latest change is a regression, and recent; 2: too few results.
+Exit code 1 if the latest change is a recent regression, 2 if there are too few results.
 Method, error rates, and use in CI: docs/gate-history.md.`;
 
 interface HistoryFlags extends ChangeFlags {
@@ -56,27 +56,37 @@ export function gateHistoryCommand(context: CliContext, done: (exit: Exit) => vo
     .description("find the commits at which performance changed")
     .option("--db <file>", "the history, an SQLite file; created by --add")
     .option("--add <result...>", "add results: each a result.json, or its folder")
-    .option("--commit <id>", "commit of the added results (default: as they say)")
+    .option("--commit <id>", "commit of the added results (default: the one recorded in each)")
     .option(
       "--metrics <metric,...>",
-      "which metrics (default: the first of each store and benchmark, and settledOpsPerSec)",
+      "metrics to analyse (default: the first of each store and benchmark, and settledOpsPerSec)",
     )
-    .option("--recent <results>", "results in which a regression counts as recent (default: 10)")
-    .option("--out <dir>", "write trends.html there: a chart for each metric, by commit")
-    .option("--series <file>", "instead of a history: a JSON array of numbers, oldest first");
+    .option("--recent <results>", "a regression is recent within this many results (default: 10)")
+    .option(
+      "--out <dir>",
+      "write trends.html, with a chart of each metric by commit, to this folder",
+    )
+    .option(
+      "--series <file>",
+      "analyse a JSON array of numbers, oldest first, instead of a history",
+    );
   return addChangeFlags(command)
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((flags: HistoryFlags) => {
       const { db, add, series } = flags;
       if ((series === undefined) === (db === undefined)) {
-        throw new UsageError("history needs --db FILE, or --series FILE, and not both");
+        throw new UsageError("history requires exactly one of --db FILE and --series FILE");
       }
       if (series !== undefined) {
         refuse(flags, ["add", "commit", "metrics", "recent", "out"], "with --series");
         tellSeries(context, series, flags);
       } else if (add !== undefined) {
-        refuse(flags, ["metrics", "recent", "out"], "with --add: ask in a call of its own");
+        refuse(
+          flags,
+          ["metrics", "recent", "out"],
+          "with --add: query the history in a separate command",
+        );
         addResults(context, db!, add, flags);
       } else {
         refuse(flags, ["commit"], "without --add");
@@ -104,18 +114,19 @@ function addResults(
   });
   const added = addToHistory(db, sets);
   const known = sets.length - added;
-  const told = known === 0 ? "" : `, ${known} there already`;
+  const told = known === 0 ? "" : `, ${known} already present`;
   const document: GateHistoryDocument = { added, known };
   context.out(json ? `${JSON.stringify(document)}\n` : `added ${added}${told}\n`);
 }
 
 /** Throws GateError for a result without usable runs. */
 function checkRuns(given: string, { metrics, leftOut }: RunSet): void {
-  // Errors are also counted in runs whose speed is unusable.
+  // Error counts exist even for runs whose speed is unusable, so they do not show that a run is
+  // usable.
   const usable = leftOut.length === 0 ? metrics : metrics.filter(({ figure }) => isSpeed(figure));
   if (usable.some(({ values }) => values.length > 0)) return;
-  const [reason = "it has none"] = leftOut;
-  const what = `no run of ${given} counts (${reason}), and nothing was added`;
+  const [reason = "it contains no runs"] = leftOut;
+  const what = `${given} has no usable runs (${reason}), so nothing was added`;
   throw new GateError("GATE_INCOMPARABLE", `${what}: measure it again`);
 }
 
@@ -138,7 +149,7 @@ function readTrends(db: string, flags: HistoryFlags): Trend[] {
   const recent = parseCount("--recent", flags.recent ?? "10", { min: 1 });
   const wanted = flags.metrics === undefined ? undefined : wantedOf(flags.metrics);
   if (!fs.existsSync(db)) {
-    throw new UsageError(`there is no ${db}: begin it with --db ${db} --add result.json`);
+    throw new UsageError(`${db} does not exist: create it with --db ${db} --add result.json`);
   }
   return trendsOf(readHistory(db), { settings, recent, ...(wanted && { wanted }) });
 }
@@ -147,11 +158,11 @@ function wantedOf(list: string): Wanted[] {
   const wanted = parseMetrics(parseList("--metrics", list), "--metrics");
   const limited = wanted.find(({ limit, minChange }) => (limit ?? minChange) !== undefined);
   if (limited === undefined) return wanted;
-  const cure = "a history takes names alone, and --min-magnitude for all";
+  const cure = "history accepts only metric names; use --min-magnitude for a common threshold";
   throw new UsageError(`--metrics "${limited.text}" has a limit: ${cure}`);
 }
 
-/** Larger values would overflow when squared. */
+/** Largest accepted value in a series; larger values could overflow when squared. */
 const VALUE_MAX = 1e100;
 
 interface ChangeFlags {
@@ -170,11 +181,11 @@ function addChangeFlags(command: Command): Command {
   return command
     .option(
       "--window <values>",
-      "number of values in the first pass",
+      "window length of the first pass, in values",
       `${CHANGE_POINT_DEFAULTS.windowLength}`,
     )
-    .option("--p <p>", "maximum probability of a change by chance (default: 0.0001)")
-    .option("--min-magnitude <part>", "smaller changes do not count (default: 0.05)")
+    .option("--p <p>", "largest p-value that counts as a change (default: 0.0001)")
+    .option("--min-magnitude <part>", "ignore relative changes smaller than this (default: 0.05)")
     .option("--min-segment <values>", "minimum number of values between changes (default: 3)")
     .option("--otava", "find the same change points as Apache Otava 0.8");
 }
@@ -183,7 +194,7 @@ function settingsOf(flags: ChangeFlags): ChangePointSettings {
   const likeOtava = flags.otava === true;
   if (likeOtava && flags.minSegment !== undefined) {
     throw new UsageError(
-      "--min-segment has no effect with --otava, which takes levels of any length",
+      "--min-segment has no effect with --otava, which allows segments of any length",
     );
   }
   const usual = CHANGE_POINT_DEFAULTS;
@@ -209,12 +220,14 @@ function tellSeries(context: CliContext, file: string, flags: SeriesFlags): void
   const values = readSeries(file);
   const least = Math.max(3, 2 * settings.minSegment);
   if (values.length < least) {
-    context.warn(`too few values for a change, ${values.length}: it takes ${least} or more`);
+    context.warn(
+      `too few values to detect a change: at least ${least} are required, got ${values.length}`,
+    );
   }
   const { points: changes, outliers } = analyzeSeries(values, settings);
   if (outliers.length > 0) {
     const list = outliers.map((index) => `index ${index} (${values[index]})`).join(", ");
-    context.warn(`left out as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`);
+    context.warn(`excluded as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`);
   }
   const changePoints = changes.map(({ index }) => index);
   if (flags.json) {
@@ -231,16 +244,16 @@ function tellSeries(context: CliContext, file: string, flags: SeriesFlags): void
 
 function readSeries(file: string): number[] {
   const text = readInput(file);
-  const wanted = "--series takes a JSON array of numbers, as [1.02, 0.98, 1.01]";
+  const wanted = "--series expects a JSON array of numbers, such as [1.02, 0.98, 1.01]";
   let values: unknown;
   try {
     values = JSON.parse(text);
   } catch {
-    const what = text.trim() === "" ? "is empty" : "is no JSON";
-    const cure = /\b(NaN|Infinity)\b/.test(text) ? "; leave out what is not a number" : "";
+    const what = text.trim() === "" ? "is empty" : "is not valid JSON";
+    const cure = /\b(NaN|Infinity)\b/.test(text) ? "; remove NaN and Infinity" : "";
     throw new UsageError(`${file} ${what}: ${wanted}${cure}`);
   }
-  if (!Array.isArray(values)) throw new UsageError(`${file} holds no array: ${wanted}`);
+  if (!Array.isArray(values)) throw new UsageError(`${file} does not contain an array: ${wanted}`);
   const wrong = values.findIndex((value) => {
     return typeof value !== "number" || Math.abs(value) > VALUE_MAX;
   });
@@ -251,5 +264,5 @@ function readSeries(file: string): number[] {
       ? `a number above ${VALUE_MAX}`
       : `${JSON.stringify(value).slice(0, 40)}, which is not a number,`;
   const what = `${file} has ${told} at index ${wrong}`;
-  throw new UsageError(`${what}: leave it out, or put the value that was measured`);
+  throw new UsageError(`${what}: remove it, or replace it with the measured value`);
 }

@@ -1,7 +1,7 @@
 // `ringbench new`: writes a starter project.
 //
 //  1. Plan the files (engine.ts, gate.ts), and refuse if any of them exists.
-//  2. Pack ringbench for the project (tarball.ts).
+//  2. Pack ringbench as a tarball for the project (tarball.ts).
 //  3. Write all files, or none.
 
 import fs from "node:fs";
@@ -27,9 +27,9 @@ Examples:
   $ ringbench new engine mine --type commonjs
   $ ringbench new gate . --engine dist/mine.js
 
-No existing file is changed. The files, and what to do next: docs/starting-a-project.md.`;
+Existing files are never changed. Generated files and next steps: docs/starting-a-project.md.`;
 
-const FROM = "tarball or address of the ringbench to pin (default: the one that runs)";
+const FROM = "tarball or URL of the ringbench version to pin (default: the running version)";
 
 interface NewFlags {
   readonly type?: string;
@@ -38,19 +38,25 @@ interface NewFlags {
 
 export function newVerb(context: CliContext): Command {
   const engine = new Command("engine")
-    .description("a project with an engine, its conformance test, a benchmark and CI")
+    .description("create a project with an engine, its conformance test, a benchmark and CI")
     .argument("<dir>", "folder of the project; the engine is named after it")
-    .option("--type <type>", "module, or commonjs, which tsc compiles (default: module)")
+    .option("--type <type>", "module, or commonjs compiled with tsc (default: module)")
     .action((dir: string, flags: NewFlags) => {
       const type = typeOf(flags) ?? "module";
       create(context, dir, flags, (tarball) => engineStarter(dir, type, tarball));
     });
   const gate = new Command("gate")
-    .description("a performance gate for an existing repository")
-    .argument("<dir>", "top folder of the repository")
-    .option("--engine <file>", "its engine module, from that folder (default: write an adapter)")
-    .option("--build <command>", "builds a version (default: what its package.json needs)")
-    .option("--type <type>", "of the adapter: module or commonjs (default: as the repository)")
+    .description("add a performance gate to an existing repository")
+    .argument("<dir>", "root folder of the repository")
+    .option("--engine <file>", "engine module, relative to <dir> (default: generate an adapter)")
+    .option(
+      "--build <command>",
+      "command that builds a version (default: derived from package.json)",
+    )
+    .option(
+      "--type <type>",
+      "module type of the adapter: module or commonjs (default: the repository's)",
+    )
     .action((dir: string, flags: NewFlags & Omit<GateStarterFlags, "type">) => {
       const asked = { ...flags, type: typeOf(flags) };
       create(context, dir, flags, (tarball) => gateStarter(dir, asked, tarball));
@@ -73,10 +79,11 @@ function create(
   plan: (tarball: Tarball) => Starter,
 ): void {
   checkFolder("the project", dir);
-  // Packing takes seconds, so mistakes are looked for before, with an empty tarball.
+  // Packing takes seconds, so check for errors first, with an empty placeholder tarball.
   checkAbsent(dir, plan({ version: ringbenchVersion(), bytes: Buffer.alloc(0) }));
   if (from === undefined) context.warn("packing ringbench for the project");
-  // Ctrl-C then ends the program that packs, and this one stays to remove their folder.
+  // With this handler Ctrl-C ends only the packing subprocess, so that this process survives to
+  // remove the temp directory.
   const interrupt = new Interrupt(context);
   let starter: Starter;
   try {
@@ -96,15 +103,15 @@ function create(
 function checkAbsent(dir: string, { files }: Starter): void {
   const names = files.map((file) => file.path);
   for (const name of names) checkFolder("the folder", path.dirname(path.join(dir, name)));
-  // A link counts too, also if it leads nowhere.
+  // A symbolic link counts as an existing file, even if it is dangling.
   const found = names.filter((name) => {
     return fs.lstatSync(path.join(dir, name), { throwIfNoEntry: false }) !== undefined;
   });
   if (found.length === 0) return;
   const them = found.length === 1 ? "it" : "them";
   throw new UsageError(
-    `${dir} already has ${found.join(", ")}, so nothing was written: ` +
-      `move ${them} away, or name another folder`,
+    `${dir} already contains ${found.join(", ")}, so nothing was written: move ${them} away, ` +
+      "or choose another folder",
   );
 }
 
@@ -121,7 +128,7 @@ function writeAll(dir: string, { files }: Starter): void {
       saveDerivedFile(file, content);
     }
   } catch (error) {
-    // Half a project would make the next attempt fail.
+    // A partially written project would make the next attempt fail.
     for (const step of undo) step();
     throw error;
   }

@@ -1,4 +1,5 @@
-// The files of `ringbench new engine`: a project around a copy of the example engine.
+// The files that `ringbench new engine` generates: a project built around a copy of the example
+// engine.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -44,18 +45,20 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
   const files = [
     {
       path: SOURCE,
-      about: "the engine: records in memory, and a log; make it yours",
+      about: "the engine (in-memory records plus a log); replace it with your own",
       content: exampleNamed(name),
     },
     ...packageFiles({ home: ".", name, type, scripts, tools, ignored }, tarball),
     {
       path: "tsconfig.json",
-      about: isCompiled ? "compiles src/ to CommonJS in dist/" : "checks types; there is no build",
+      about: isCompiled
+        ? "compiles src/ to CommonJS in dist/"
+        : "type checking only; there is no build step",
       content: `${JSON.stringify({ compilerOptions, include: ["src"] }, null, 2)}\n`,
     },
     {
       path: ".github/workflows/ci.yml",
-      about: "runs the test and the benchmark on GitHub, and keeps the report",
+      about: "runs the test and the benchmark on GitHub, and uploads the report",
       content: starterText("engine-workflow.yml"),
     },
   ];
@@ -68,7 +71,9 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
   };
 }
 
-/** The name of the folder, as one that suits a package and is not taken by ringbench. */
+/**
+ * Derives a valid package name from the folder name, avoiding names that ringbench already uses.
+ */
 function nameOf(dir: string): string {
   const given = path.basename(path.resolve(dir)).toLowerCase().slice(0, NAME_LENGTH_MAX);
   const name = given.match(/[a-z\d]+/g)?.join("-") ?? "mine";

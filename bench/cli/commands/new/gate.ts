@@ -1,5 +1,5 @@
-// The files of `ringbench new gate`. They are a package of their own within the repository, so that
-// its package.json, its lock file and its version of Node stay as they are.
+// The files that `ringbench new gate` generates. They form a separate package inside the
+// repository, so that the repository's package.json, lock file and Node version stay unchanged.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -34,12 +34,12 @@ interface RepositoryManifest {
   readonly devDependencies?: object;
 }
 
-/** @throws UsageError when the repository cannot have a gate with these flags */
+/** @throws UsageError when a gate cannot be set up in the repository with these flags */
 export function gateStarter(dir: string, flags: GateStarterFlags, tarball: Tarball): Starter {
   if (!fs.existsSync(path.join(dir, ".git"))) {
     throw new UsageError(
-      `${dir} is not the top folder of a git repository, and a gate compares commits: ` +
-        "name that folder, or run `git init` first",
+      `${dir} is not the root of a git repository, which a gate requires to compare commits: ` +
+        "pass the root folder, or run `git init` first",
     );
   }
   const manifest = manifestOf(dir);
@@ -54,7 +54,7 @@ export function gateStarter(dir: string, flags: GateStarterFlags, tarball: Tarba
     ...(isOwn ? [] : [adapterOf(type)]),
     {
       path: `${HOME}/gate.sh`,
-      about: "how a version is built, and what is measured",
+      about: "defines how a version is built, and what is measured",
       content: starterText("gate.sh", words),
     },
     ...packageFiles({ home: HOME, name: HOME, type, scripts, tools: [], ignored: [] }, tarball),
@@ -66,13 +66,13 @@ export function gateStarter(dir: string, flags: GateStarterFlags, tarball: Tarba
   ];
   const untilEdited = isOwn
     ? []
-    : [`The gate measures a Map until you call your store in ${ADAPTER}.`];
+    : [`The gate measures a placeholder Map until you connect your store in ${ADAPTER}.`];
   return {
     home: HOME,
     files: withReadme(files, HOME, (list) =>
       starterText("gate-readme.txt", { files: [list, ...untilEdited].join("\n\n") }),
     ),
-    // The gate knows by git that an adapter is new.
+    // `git add` is needed because the gate uses git to detect that the adapter is new.
     steps: ["npm install", `git add . ../${WORKFLOW}`, "npm run gate"],
     notes: [
       ...untilEdited,
@@ -88,11 +88,11 @@ function manifestOf(dir: string): RepositoryManifest {
   try {
     return JSON.parse(text) ?? {};
   } catch (error) {
-    throw new UsageError(`${file} is not JSON (${(error as Error).message}): correct it first`);
+    throw new UsageError(`${file} is not valid JSON (${(error as Error).message}): fix it first`);
   }
 }
 
-/** The command that makes a fresh checkout ready to run; empty if it needs none. */
+/** Returns the command that makes a fresh checkout ready to run, or "" if none is needed. */
 function buildOf(dir: string, manifest: RepositoryManifest): string {
   const has = (name: string) => fs.existsSync(path.join(dir, name));
   const steps: string[] = [];
@@ -100,8 +100,8 @@ function buildOf(dir: string, manifest: RepositoryManifest): string {
   if (has("package-lock.json") || has("npm-shrinkwrap.json")) steps.push("npm ci");
   else if (other !== undefined) {
     throw new UsageError(
-      `${dir} has ${other}, which npm does not follow: ` +
-        "name the command that installs and builds it with --build",
+      `${dir} has ${other}, which npm does not support: use --build to set the command that ` +
+        "installs and builds the project",
     );
   } else if (manifest.dependencies ?? manifest.devDependencies) {
     steps.push("npm install --no-package-lock");
@@ -110,24 +110,29 @@ function buildOf(dir: string, manifest: RepositoryManifest): string {
   return steps.join(" && ");
 }
 
-/** Returns the path from the top of the repository, which leads to each version's own file. */
+/**
+ * Returns the engine's path relative to the repository root, so that each version loads its own
+ * copy.
+ */
 function engineIn(dir: string, given: string, isBuilt: boolean): string {
   const file = path.resolve(dir, given);
   const engine = path.relative(dir, file);
   if (engine.split(path.sep)[0] === "..") {
     throw new UsageError(
-      `--engine ${given} is outside of ${dir}, so both versions would be the same: ` +
-        "name a file of the repository",
+      `--engine ${given} is outside ${dir}, so both versions would measure the same file: ` +
+        "use a file inside the repository",
     );
   }
   if (engine.includes(",")) {
-    throw new UsageError(`--engine ${given} has a comma, which separates engines: name one file`);
+    throw new UsageError(
+      `--engine ${given} contains a comma, which separates engines: pass a single file`,
+    );
   }
   const found = fs.statSync(file, { throwIfNoEntry: false });
   if (found === undefined ? isBuilt : found.isFile()) return engine;
   throw new UsageError(
-    `--engine ${given}: there is no file ${file}; name it from the top of the repository, ` +
-      "or the command that makes it with --build",
+    `--engine ${given}: ${file} does not exist; use a path relative to the repository root, ` +
+      "or use --build to set the command that creates it",
   );
 }
 
@@ -146,7 +151,7 @@ function adapterOf(type: ModuleType): StarterFile {
         };
   return {
     path: ADAPTER,
-    about: "the adapter that is measured; call your store in it",
+    about: "the adapter that is measured; connect your store here",
     content: starterText("gate-adapter.txt", syntax),
   };
 }

@@ -1,4 +1,4 @@
-// What the starter projects have in common: their shape, templates, and pinned packages.
+// Code shared by the starter projects: types, templates, and pinned packages.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -10,23 +10,23 @@ export const MODULE_TYPES = ["module", "commonjs"] as const;
 export type ModuleType = (typeof MODULE_TYPES)[number];
 
 export interface StarterFile {
-  /** From the folder that the user names. */
+  /** Relative to the folder given on the command line. */
   readonly path: string;
-  /** One line, which is printed and stands in the README. */
+  /** One-line description, which is printed and listed in the README. */
   readonly about: string;
   readonly content: string | Buffer;
 }
 
 export interface Starter {
-  /** Folder of its package.json, from the folder that the user names. */
+  /** Folder of the project's package.json, relative to the folder given on the command line. */
   readonly home: string;
   readonly files: readonly StarterFile[];
-  /** Commands to type in `home`. */
+  /** Commands that the user should run next, in `home`. */
   readonly steps: readonly string[];
   readonly notes: readonly string[];
 }
 
-/** A file of the folder `starters`, with each `{{name}}` replaced. */
+/** Reads a template from the `starters` folder, and replaces each `{{name}}` with its value. */
 export function starterText(name: string, values: Readonly<Record<string, string>> = {}): string {
   const text = fs.readFileSync(path.join(import.meta.dirname, "starters", name), "utf8");
   return text.replaceAll(/\{\{(\w+)\}\}/g, (_, key: string) => values[key]!);
@@ -43,7 +43,10 @@ export function withReadme(
   home: string,
   text: (list: string) => string,
 ): StarterFile[] {
-  const readme = { path: path.join(home, "README.md"), about: "the commands, and this list" };
+  const readme = {
+    path: path.join(home, "README.md"),
+    about: "the commands to run, and this file list",
+  };
   return [...files, { ...readme, content: text(fileList([...files, readme], "    ")) }];
 }
 
@@ -52,7 +55,7 @@ interface PackageOptions {
   readonly name: string;
   readonly type: ModuleType;
   readonly scripts: Readonly<Record<string, string>>;
-  /** Development packages of ringbench that the project needs besides Node. */
+  /** Names of ringbench's devDependencies that the project needs in addition to Node. */
   readonly tools: readonly string[];
   /** Folders that git ignores besides node_modules. */
   readonly ignored: readonly string[];
@@ -63,7 +66,10 @@ interface OwnManifest {
   readonly allowScripts: Readonly<Record<string, boolean>>;
 }
 
-/** The files that let `npm install` bring the pinned ringbench, and a Node that can run it. */
+/**
+ * Creates the files with which `npm install` installs the pinned ringbench and a Node that can run
+ * it.
+ */
 export function packageFiles(options: PackageOptions, tarball: Tarball): StarterFile[] {
   const { home, name, type, scripts, tools, ignored } = options;
   const own: OwnManifest = JSON.parse(
@@ -73,7 +79,7 @@ export function packageFiles(options: PackageOptions, tarball: Tarball): Starter
   const pinned = ["node", ...tools].map((tool) => {
     return [tool, own.devDependencies[tool]!.replace("^", "")] as const;
   });
-  // In the order in which npm writes them.
+  // Sorted, because npm writes them in that order.
   const packages = [...pinned, ["ringbench", `file:${vendored}`] as const].sort();
   const manifest = {
     name,
@@ -81,12 +87,13 @@ export function packageFiles(options: PackageOptions, tarball: Tarball): Starter
     type,
     scripts,
     devDependencies: Object.fromEntries(packages),
-    // From version 12 on, npm runs no other install scripts; that of `node` fetches the program.
+    // Since version 12, npm runs only the install scripts listed here. The script of the `node`
+    // package downloads the Node binary.
     allowScripts: own.allowScripts,
   };
   const rules = [
     ...["node_modules", ...ignored].map((folder) => `${folder}/`),
-    "# CI needs these, whatever other rules ignore.",
+    "# CI needs these files, even if other rules would ignore them.",
     ...["!vendor/", "!vendor/*.tgz", "!package-lock.json"],
   ];
   return [
@@ -102,7 +109,7 @@ export function packageFiles(options: PackageOptions, tarball: Tarball): Starter
     },
     {
       path: path.join(home, ".gitignore"),
-      about: "keeps generated files out of git, and the tarball in it",
+      about: "ignores generated files, but keeps the tarball tracked",
       content: `${rules.join("\n")}\n`,
     },
   ];

@@ -1,5 +1,5 @@
-// The tarball of ringbench that a starter project keeps. The npm registry has no package of ours,
-// and the file or address from which this one was installed may not exist where CI runs.
+// Creates the ringbench tarball that a starter project vendors. ringbench is not published on the
+// npm registry, and the file or URL that this copy was installed from may not be available in CI.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -16,12 +16,12 @@ export interface Tarball {
 }
 
 const ADDRESS = /^(?:https?|git|git\+\w+):\/\//;
-const FROM_CURE = "name the tarball that `npm pack` writes in a clone, or a git+... address";
+const FROM_CURE = "use the tarball that `npm pack` creates in a ringbench clone, or a git+... URL";
 
 /**
- * @param from a tarball, or an address that npm can fetch; undefined for the running ringbench
+ * @param from a tarball, or a URL that npm can fetch; undefined for the running ringbench
  * @throws UsageError when `from` is not ringbench, or cannot be fetched
- * @throws EngineError ENGINE_IO when the running one cannot be packed
+ * @throws EngineError ENGINE_IO when the running ringbench cannot be packed
  */
 export function packRingbench(from: string | undefined): Tarball {
   const room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-"));
@@ -36,7 +36,7 @@ export function packRingbench(from: string | undefined): Tarball {
     const file = fs.readdirSync(room).find((name) => name.endsWith(".tgz")) ?? "";
     const version = /^ringbench-(\d+\.\d+\.\d+.*)\.tgz$/.exec(file)?.[1];
     if (version === undefined) {
-      throw new UsageError(`--from ${from} is another package (${file}): ${FROM_CURE}`);
+      throw new UsageError(`--from ${from} is not the ringbench package (${file}): ${FROM_CURE}`);
     }
     return { version, bytes: fs.readFileSync(path.join(room, file)) };
   } finally {
@@ -44,15 +44,20 @@ export function packRingbench(from: string | undefined): Tarball {
   }
 }
 
-/** npm would look up all else in its registry. */
+/**
+ * Accepts only a URL or an existing file, since npm would look up anything else in its registry.
+ */
 function sourceOf(from: string): string {
   if (ADDRESS.test(from)) return from;
   const isFile = fs.statSync(from, { throwIfNoEntry: false })?.isFile() === true;
   if (isFile) return path.resolve(from);
-  throw new UsageError(`--from ${from} is no file and no address: ${FROM_CURE}`);
+  throw new UsageError(`--from ${from} is neither a file nor a URL: ${FROM_CURE}`);
 }
 
-/** Returns a folder with the published files of the running ringbench. */
+/**
+ * Copies the published files of the running ringbench into the temp directory, and returns the path
+ * of the copy.
+ */
 function copyOwnPackage(room: string): string {
   const [own, copy] = [packageDir(), path.join(room, "package")];
   const manifest = JSON.parse(fs.readFileSync(path.join(own, "package.json"), "utf8"));
@@ -65,24 +70,26 @@ function copyOwnPackage(room: string): string {
   }
   const problem = isClone && problemOf(process.execPath, [build, path.join(copy, "dist")], own);
   if (problem) throw cannotPack(problem);
-  // The scripts need a clone, and before version 11 npm runs `prepare` despite --ignore-scripts.
+  // The scripts are removed, because they work only in a clone, and npm before version 11 runs
+  // `prepare` despite --ignore-scripts.
   const text = JSON.stringify({ ...manifest, scripts: undefined }, null, 2);
   saveDerivedFile(path.join(copy, "package.json"), `${text}\n`);
   return copy;
 }
 
-/** Runs a program; returns its first lines of output if it fails. */
+/** Runs a program. Returns the first lines of its output if it fails, and undefined otherwise. */
 function problemOf(program: string, words: readonly string[], cwd: string): string | undefined {
   const { status, error, stdout, stderr } = spawnSync(program, words, { cwd, encoding: "utf8" });
   if (status === 0) return undefined;
   if (error !== undefined) {
-    const what = `${program} cannot be started (${error.message}): put it on the PATH`;
+    const what = `cannot start ${program} (${error.message}): make sure that it is on the PATH`;
     throw new EngineError("ENGINE_IO", what, { cause: error });
   }
   return `${stdout}\n${stderr}`.trim().split(/\n+/).slice(0, 3).join("; ");
 }
 
 function cannotPack(problem: string): EngineError {
-  const what = `this ringbench cannot be packed (${problem}): name its tarball with --from`;
+  const what =
+    `cannot pack the running ringbench (${problem}): pass a ` + "ringbench tarball with --from";
   return new EngineError("ENGINE_IO", what);
 }

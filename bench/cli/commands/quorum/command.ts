@@ -49,7 +49,7 @@ function measure(
   });
 }
 
-/** Whether a setting meets the requirements, if there are any. */
+/** Returns the exit code for whether some setting meets the requirements; ok if there are none. */
 function chooseExitCode({ question, advice }: Findings): Exit {
   if (!hasRequirements(question) || advice?.best !== undefined) return Exit.ok;
   const { nearest } = advice ?? {};

@@ -22,23 +22,23 @@ Examples:
   $ ringbench quorum --predict --latency lnkd-ssd
   $ ringbench quorum --predict --latency measured.csv --seed 7
 
-Real nodes are asked with every R and W, in virtual time unless --target says otherwise; reads that
-missed a write are counted, and stand beside what the model expects of the same latencies.
-With --dc clients sit in every data centre, and levels are asked for instead of R and W; of their
-pairs those are left out that cannot be the best.
-Several values, as --clients 16,64, give one answer for each, and for each combination of them.
+Real nodes are measured at every R and W, in virtual time unless --target is set. Stale reads are
+counted, and shown next to the model's prediction for the same latencies.
+With --dc, clients run in every data centre, and consistency levels replace R and W; pairs of
+levels that cannot be the best are skipped.
+Lists of values, such as --clients 16,64, produce one recommendation for each combination.
 How to choose: docs/quorums.md. The model: docs/pbs.md.
 
 Latencies:
   lan        machines in a rack
 ${[...PUBLISHED_MODELS].map(modelLine).join("\n")}
-or a file of measured ones, sorted, each leg from quantile 0 to 1, one way in milliseconds:
+or a CSV file of measured one-way latencies in milliseconds, each leg sorted from quantile 0 to 1:
   leg,quantile,latencyMs
   W,0,0.2
   W,0.999,3.1
   W,1,11.8
-and so on for A, R and S (a write, its acknowledgement, a read, its response; or WA and RS:
-round trips, which are halved).`;
+and so on for A, R and S (W is a write, A its acknowledgement, R a read, S its response).
+The legs WA and RS are round trips, which are halved.`;
 
 /** The flags that are not fields of the spec. */
 export interface QuorumFlags {
@@ -55,16 +55,22 @@ export function declareCommand(): Command {
   const withCodeIndex = all.indexOf(WITH_CODE);
   const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex)).option(...SAVE);
   addFields(command, [WITH_CODE])
-    .option("--out <dir>", "write a report there")
+    .option("--out <dir>", "write the report to this folder")
     .option(...DRY_RUN)
     .option("--predict", "use only the model, without a cluster")
-    .option("--samples <n>", "with --predict (default: 1,000,000, fewer above 3 replicas)")
-    .option("--json", "one JSON document on standard output")
-    .option("--schema", "print the JSON Schema of that document, and nothing else");
+    .option(
+      "--samples <n>",
+      "number of samples for --predict (default: 1,000,000, fewer above 3 replicas)",
+    )
+    .option("--json", "print the result as one JSON document")
+    .option("--schema", "print the JSON Schema of the --json output, and exit");
   return addFields(command, all.slice(withCodeIndex + 1)).addHelpText("after", EXAMPLE);
 }
 
-/** Keeps the order of the command line, which decides the order of several answers. */
+/**
+ * Preserves the order of the flags on the command line, which determines the order in which
+ * combinations of values are reported.
+ */
 export function readQuorumSpec(command: Command): Spec {
   const spec = readSpec(command, QUORUM_FIELDS.all);
   const names = Object.keys(command.opts()).filter((name) => name in spec);
@@ -80,5 +86,8 @@ export function checkPredictionFlags(command: Command): void {
     return isGiven && !PREDICTION_FLAGS.includes(option.name());
   });
   if (unused === undefined) return;
-  throw new UsageError(`--${unused.name()} is for measuring, and --predict asks the model alone`);
+  throw new UsageError(
+    `--${unused.name()} has no effect with --predict, which uses ` +
+      "only the model and measures nothing",
+  );
 }

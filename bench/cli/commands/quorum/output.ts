@@ -1,4 +1,4 @@
-// The text of `quorum`: one answer, or one for each combination of the values that were listed.
+// Formats the output of `quorum`: one recommendation, or one for each combination of listed values.
 
 import { alignCells } from "../../../../reports/text/format.ts";
 import { type Advice, isDurable, type QuorumRequirements } from "../../../methods/quorum/advice.ts";
@@ -15,7 +15,10 @@ export function formatAnswer({ question, survey, warnings, advice, answer }: Fin
   return name === "" ? text : `${name}:\n${text}\n`;
 }
 
-/** The text after the last answer: a table of all, or how to get an answer. */
+/**
+ * Formats the closing text: a table of all recommendations, or a hint on how to get a
+ * recommendation.
+ */
 export function formatOverview(answers: readonly Findings[]): string {
   const [{ question, advice }] = answers as readonly [Findings];
   const names = Object.keys(question.factors);
@@ -34,7 +37,7 @@ export function formatOverview(answers: readonly Findings[]): string {
 }
 
 function formatAdvice(advice: Advice | undefined, requirements: QuorumRequirements): string {
-  if (advice === undefined) return "not measured to the end";
+  if (advice === undefined) return "measurement incomplete";
   if (advice.best === undefined) return "none";
   const risk = isDurable(advice.best, requirements) ? "" : " (can lose acknowledged writes)";
   return `${quorumName(advice.best)}${risk}`;

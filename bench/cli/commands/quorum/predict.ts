@@ -33,18 +33,18 @@ const HEAD = [
 ];
 
 const LEGEND = `
-read, write p99.9: what one in a thousand waits longer than, in ms, as any time here.
-P(t=0): how likely a read sees a write that was acknowledged just as it began.
-t for 99.9 %: so long after the acknowledgement 99.9 % of the reads see the write.
-k: how likely a read sees one of the last k versions, in percent, however soon it comes and
-   though nothing spreads beyond the W that acknowledged.
+read, write p99.9: 99.9th percentile latency. All times are in ms.
+P(t=0): probability that a read sees a write that was acknowledged just as the read began.
+t for 99.9 %: time after the acknowledgement at which 99.9 % of reads see the write.
+k: probability, in percent, that a read sees one of the last k versions, however soon it starts and
+   even if writes never spread beyond the W replicas that acknowledged them.
 `;
 
 function formatPrediction(document: QuorumPrediction): string {
   const { latency, description, seed, samples, rows } = document;
   const title =
-    `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N, ` +
-    "without repair or hedging.";
+    `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N ` +
+    "replicas, without repair or hedging.";
   const source = `${formatCount(samples)} samples, seed ${seed}.`;
   const table = alignCells([HEAD, ...rows.map(formatCells)]);
   return `${[title, source, "", ...table].join("\n")}\n${LEGEND}`;
@@ -64,7 +64,7 @@ function milliseconds(ms: number): string {
   return ms.toFixed(ms < 10 ? 3 : ms < 1000 ? 1 : 0);
 }
 
-/** Probability of no miss in percent; a value below 1 is never shown as 100. */
+/** Converts a miss probability to the percentage of hits, which is never rounded up to 100. */
 function percent(miss: number): string {
   if (miss === 0) return "100";
   const text = (100 * (1 - miss)).toFixed(2);

@@ -30,27 +30,27 @@ const PREDICTED: Column = {
     fraction === null ? "–" : formatPercent(fraction),
 };
 const LOSSES: readonly Column[] = [
-  { name: "lost", text: ({ lostUpdates }) => `${lostUpdates}` },
+  { name: "lost updates", text: ({ lostUpdates }) => `${lostUpdates}` },
   { name: "available", text: ({ availability }) => formatPercent(availability) },
 ];
 
 const AGE: Column = {
-  name: "stale for",
+  name: "staleness p50",
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.p50)),
 };
 const AGE_MAX: Column = {
-  name: "at most",
+  name: "max",
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.max)),
 };
 const PROMISED: Column = {
   name: "fresh reads",
   text: ({ promisesFresh, staleReadFraction }) => {
-    if (promisesFresh === true) return "promised";
-    return staleReadFraction === 0 ? "while all answer" : "no";
+    if (promisesFresh === true) return "guaranteed";
+    return staleReadFraction === 0 ? "if all replicas respond" : "no";
   },
 };
 const LOSS: Column = {
-  name: "stale in a loss",
+  name: "stale in an outage",
   text: ({ withLoss }) => {
     if (withLoss === undefined) return "–";
     const { staleReadFraction, staleForMs } = withLoss;
@@ -59,7 +59,10 @@ const LOSS: Column = {
   },
 };
 
-/** Returns the columns for rows of R and W, or for levels, which add the data centres. */
+/**
+ * Returns the table's columns. Rows with consistency levels instead of R and W also get a column
+ * for each data centre.
+ */
 function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
   const seen = [
     ...(rows.some(({ staleForMs }) => staleForMs !== undefined) ? [AGE, AGE_MAX] : []),
@@ -89,8 +92,8 @@ export const QUORUM_HINT =
   "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
 
 /**
- * @param warnings go before the table, unless there is an answer, which contains them.
- * @param answer goes before the table; absent where nothing was asked for.
+ * @param warnings printed before the table, unless there is an answer, which already contains them.
+ * @param answer printed before the table; absent if the user set no requirements.
  */
 export function formatSweep(
   { checked }: Advice,
@@ -105,10 +108,11 @@ export function formatSweep(
   return `${[answer.text, ...more, "", ...table].join("\n")}\n`;
 }
 
-/** Prints an interrupted sweep. @param rows the settings that were measured to their end */
+/** Formats an interrupted sweep. `rows` are the settings whose measurement completed. */
 export function formatPartialSweep(rows: readonly QuorumRow[], settings: number): string {
   const table = rows.length === 0 ? [] : [...formatTable(rows), ""];
-  const said = `${rows.length} of ${settings} settings were measured: too few for advice`;
+  const said =
+    `only ${rows.length} of ${settings} settings were ` + "measured: too few for a recommendation";
   return `${[...table, said].join("\n")}\n`;
 }
 

@@ -1,16 +1,16 @@
-// Repairs the folder of a cluster, or of one of its nodes, into a new one.
+// Repairs the folder of a cluster, or of one of its nodes, into a new folder.
 //
 // Steps:
 //  1. Each store is repaired; all other files are copied.
-//  2. Beside a store that has lost something, the files are removed that vouch for it. So its node
-//     acts as after the loss of a disk: it asks the others for what it lacks, numbers its writes
-//     anew, and votes under a new identity.
-//  3. Settings that name a folder in the old one get the place in the new one: a node must not
-//     write to the damaged folder.
-//  4. Damaged files are left out, or written anew, where the nodes know what they had.
+//  2. If a store has lost data, the files next to it that assume it is complete are removed. Its
+//     node then behaves as after a disk loss: it fetches the missing data from its peers, restarts
+//     the numbering of its writes, and votes under a new identity.
+//  3. Paths in node settings that point into the old folder are redirected to the new folder, since
+//     a node must not write to the damaged one.
+//  4. Damaged metadata files are dropped or regenerated, if the nodes can recover their contents.
 //
-// A vote that may be out of date could break a promise. So the stores of voters get only records
-// that are certainly the newest; voters can learn the others.
+// An outdated vote could break a consensus promise. The stores of voters therefore receive only
+// records that are certainly the newest; a voter can relearn the remaining records.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -31,7 +31,7 @@ import { clusterProblems, ownershipsIn } from "../cluster/problems.ts";
 const STORE_FILE = /^(?:ENGINE|MANIFEST|\d{6,10}\.(?:log|snap|sst))$/;
 const LEFT_OUT = /^LOCK|\.tmp$/;
 const VOTER = path.join("identity", "VOTER");
-/** Files beside the folder of a store that are wrong once it has lost a record. */
+/** Files next to a store's folder that become invalid once the store has lost a record. */
 const VOUCHING = [
   ...["WHOLE", "REBUILD", "TREES"],
   ...[path.join("index", "TREES"), path.join("epochs", "EPOCHS")],
@@ -44,7 +44,7 @@ export interface ClusterStore {
 
 export interface RepairedCluster {
   readonly stores: readonly ClusterStore[];
-  /** Damaged files of the cluster itself, which were copied as they are. */
+  /** Damaged metadata files of the cluster, which were copied unchanged. */
   readonly problems: readonly FolderProblem[];
   readonly notes: readonly FolderNote[];
 }
@@ -52,14 +52,14 @@ export interface RepairedCluster {
 interface StoreTask {
   readonly dir: string;
   readonly out: string;
-  /** The engine of a store whose mark and files do not tell. */
+  /** The engine to assume if the store's marker file and data files do not identify it. */
   readonly engine?: string;
   readonly omitsOlder: boolean;
 }
 
 interface ClusterTask {
   readonly dir: string;
-  /** The folder to write, and where it will be moved to. */
+  /** `out` is the temporary folder to write; it is later renamed to `target`. */
   readonly out: string;
   readonly target: string;
   readonly engine: string | undefined;
@@ -88,7 +88,7 @@ export async function repairCluster(task: ClusterTask): Promise<RepairedCluster>
       if (stat.isDirectory()) await visit(file);
       else if (stat.isFile() && !LEFT_OUT.test(name)) copyFile(task, file);
       else if (stat.isSymbolicLink()) {
-        const message = "links are not followed: repair the target separately";
+        const message = "symbolic links are not followed: repair the target separately";
         notes.push({ file: path.join(dir, name), message });
       }
     }
@@ -99,7 +99,7 @@ export async function repairCluster(task: ClusterTask): Promise<RepairedCluster>
     if (!hasLoss(store)) continue;
     const beside = path.dirname(path.relative(task.dir, dir));
     if (withdraw(path.join(task.out, beside))) {
-      const message = "its node will copy the lost data from the others";
+      const message = "the node will copy the lost data from its peers";
       notes.push({ file: dir, message });
     }
   }
@@ -114,13 +114,13 @@ export function hasLoss({ losses, older, suspects }: RepairedStore): boolean {
   return losses.length > 0 || older.count > 0 || suspects !== undefined;
 }
 
-/** Files of a node that say that the store in this folder has lost nothing. */
+/** Lists the node's files in `folder` that assume that its store has lost no data. */
 export function vouchersIn(folder: string): string[] {
   const files = [...VOUCHING, VOTER].map((name) => path.join(folder, name));
   return files.filter((file) => fs.existsSync(file));
 }
 
-/** Step 2. Returns whether there was such a file. */
+/** Implements step 2 of the file comment. Returns whether any file was removed. */
 function withdraw(folder: string): boolean {
   const found = vouchersIn(folder);
   for (const file of found) {
@@ -142,7 +142,7 @@ function copyFile({ dir, out, target }: ClusterTask, inner: string): void {
   }
 }
 
-/** Step 3. */
+/** Redirects the data path in a node's settings to the new folder (step 3 of the file comment). */
 function moveSettings(file: string, dir: string, target: string): void {
   const given = readSettings(file)?.dir;
   if (typeof given !== "string") return;
@@ -152,7 +152,7 @@ function moveSettings(file: string, dir: string, target: string): void {
   fs.writeFileSync(file, text.replace(given, path.join(path.resolve(target), inner)));
 }
 
-/** Step 4. */
+/** Regenerates or drops damaged metadata files (step 4 of the file comment). */
 function mendFiles({ dir, out }: ClusterTask): FolderNote[] {
   const notes: FolderNote[] = [];
   const list = path.join(out, NODE_LIST_NAME);
@@ -160,14 +160,15 @@ function mendFiles({ dir, out }: ClusterTask): FolderNote[] {
   if (nodes !== undefined && clusterProblems(out).some(({ file }) => file === list)) {
     writeNodes(out, nodes);
     const message =
-      "it is damaged or missing, and was written again from the settings of the nodes";
+      "the file was damaged or missing, and has been regenerated from the nodes' settings";
     notes.push({ file: path.join(dir, NODE_LIST_NAME), message });
   }
   const { damaged, hasWhole } = ownershipsIn(out);
   for (const file of hasWhole ? damaged : []) {
     fs.rmSync(file);
     nodeFileSystem.syncDirSync(path.dirname(file));
-    const message = "it is damaged, and was left out: its node gets the ring from the others";
+    const message =
+      "the file is damaged, and was not copied: the node will fetch the ring from its peers";
     notes.push({ file: path.join(dir, path.relative(out, file)), message });
   }
   return notes;

@@ -1,7 +1,8 @@
-// `ringbench repair DIR --out NEW`: saves what can be read of a damaged data folder into a new one.
+// `ringbench repair DIR --out NEW`: salvages the readable records of a damaged data folder into a
+// new folder.
 //
-// The new folder is written beside its place under a temporary name, synced, and renamed. So it
-// appears whole or not at all.
+// The new folder is written under a temporary name in the same parent folder, synced, and renamed,
+// so it appears either complete or not at all.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -30,7 +31,7 @@ Examples:
 Works for the folder of a ringbench engine, of a node, or of a cluster with all its nodes. Lists
 lost records, and values that may be out of date. Needs memory for all keys, but not for values.
 Exit code 0 if everything was saved; 1 if a record is lost or may be out of date; 2 if nothing could
-be read, and there is no new folder.`;
+be read, in which case no folder is created.`;
 
 const ENGINES = STORE_FORMATS.map(({ identity }) => identity.engine);
 
@@ -45,11 +46,11 @@ export function repairVerb(context: CliContext, done: (exit: Exit) => void): Com
     .argument("[dir]", "the data folder, which is not changed")
     .option("--out <new>", "the folder to write, which must not exist")
     .option("--engine <name>", "the engine, if it cannot be detected")
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (dir: string | undefined, flags: RepairFlags) => {
-      if (dir === undefined) throw new UsageError("repair needs <dir>, a data folder");
-      if (flags.out === undefined) throw new UsageError("repair needs --out, a new folder");
+      if (dir === undefined) throw new UsageError("repair requires <dir>, a data folder");
+      if (flags.out === undefined) throw new UsageError("repair requires --out, a new folder");
       if (flags.engine !== undefined) oneOf("engine for repair", flags.engine, ENGINES);
       done(await repair(context, dir, flags.out, flags));
     });
@@ -98,26 +99,28 @@ async function repair(
   }
 }
 
-/** Throws UsageError when the new folder exists, or would be in the damaged one. */
+/** Throws UsageError if the new folder already exists, or would be inside the damaged folder. */
 function checkNew(dir: string, out: string): void {
   if (fs.lstatSync(out, { throwIfNoEntry: false }) !== undefined) {
-    throw new UsageError(`--out ${out} exists already: name a new folder`);
+    throw new UsageError(`--out ${out} already exists: choose a new folder`);
   }
   if (!fs.existsSync(dir)) return;
   const home = fs.realpathSync(deepestFolder(path.resolve(out)));
   const inner = path.relative(fs.realpathSync(dir), home);
   if (inner.split(path.sep)[0] === ".." || path.isAbsolute(inner)) return;
-  throw new UsageError(`--out ${out} is within ${dir}, which is not to be changed: name another`);
+  throw new UsageError(
+    `--out ${out} is inside ${dir}, which must not be modified: choose another folder`,
+  );
 }
 
-/** The deepest folder on the way to `dir` that exists. */
+/** Returns `dir` if it exists, or else its nearest existing ancestor. */
 function deepestFolder(dir: string): string {
   let found = dir;
   while (!fs.existsSync(found)) found = path.dirname(found);
   return found;
 }
 
-/** Shows no share, since a repair reads some files several times. */
+/** Shows bytes but no progress fraction, since a repair reads some files several times. */
 function showBytesRead(dir: string, display: ProgressDisplay): (bytes: number) => void {
   const isFolder = fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
   const files = isFolder ? dataFiles(nodeFileSystem, dir) : [];
@@ -125,7 +128,9 @@ function showBytesRead(dir: string, display: ProgressDisplay): (bytes: number) =
   let bytesRead = 0;
   return (bytes) => {
     bytesRead += bytes;
-    display.showStatus(`read ${formatBytes(bytesRead)}; the folder has ${formatBytes(totalBytes)}`);
+    display.showStatus(
+      `read ${formatBytes(bytesRead)}; the folder holds ${formatBytes(totalBytes)}`,
+    );
   };
 }
 
@@ -141,14 +146,19 @@ async function repairFolder(
   }
   const store = await repairOne({ dir, out, ...(engine === undefined ? {} : { engine }) });
   const [voucher] = hasLoss(store) ? vouchersIn(path.dirname(path.resolve(dir))) : [];
-  const message = "it declares the damaged store intact: repair the folder of the node instead";
+  const message =
+    "this file still marks the damaged store as intact: repair the node's folder instead";
   const notes = voucher === undefined ? [] : [{ file: voucher, message }];
   return { stores: [{ dir, store }], problems: [], notes };
 }
 
-/** Gives the finished folder its name, durably. `home` is the folder that was there before. */
+/**
+ * Durably renames the finished folder to `out`. Parent folders are synced up to `home`, the nearest
+ * ancestor that existed before the repair.
+ */
 function publish(temporary: string, out: string, home: string): void {
-  if (fs.existsSync(out)) throw new UsageError(`--out ${out} was made meanwhile: name another`);
+  if (fs.existsSync(out))
+    throw new UsageError(`--out ${out} was created during the repair: choose another folder`);
   fs.renameSync(temporary, out);
   for (let each = path.dirname(path.resolve(out)); ; each = path.dirname(each)) {
     nodeFileSystem.syncDirSync(each);
@@ -216,12 +226,15 @@ function reportText(document: RepairDocument): string {
     ),
     ...lost.flatMap(lossLines),
     ...older.flatMap(({ dir, ...keys }) => [
-      `OLDER ${dir}: ${formatCount(keys.keyCount)} values may be older than the last, or deleted`,
+      `OLDER ${dir}: ${formatCount(keys.keyCount)} values may have been overwritten or ` +
+        "deleted by lost writes",
       ...keyLines(keys),
     ]),
     ...suspect.map(({ file, offset, count, atMost }) => {
-      const what = `${formatCount(atMost)} of ${formatCount(count)} other values from before it`;
-      return `OLDER ${file}, offset ${offset}: up to ${what} may be older, too`;
+      const what =
+        `${formatCount(atMost)} of ${formatCount(count)} other ` +
+        "values written before the damage";
+      return `OLDER ${file}, offset ${offset}: up to ${what} may also be out of date`;
     }),
     ...notes.map(({ file, message, keys = [] }) => {
       const names = keyLines({ keyCount: keys.length, keys }).join("");
@@ -237,8 +250,8 @@ function lossLines(loss: RepairDocument["lost"][number]): string[] {
   const range =
     from === undefined && to === undefined
       ? []
-      : [`  keys from ${from ?? "the first"} to ${to ?? "the last"}`];
-  const nameless = hasNameless ? ["  more keys may be lost, whose names are unknown"] : [];
+      : [`  keys from ${from ?? "the first key"} to ${to ?? "the last key"}`];
+  const nameless = hasNameless ? ["  more keys may be lost, but they cannot be identified"] : [];
   const place = [`LOST ${file}, offset ${offset}`, `  ${message}`];
   return [...place, ...range, ...keyLines(loss), ...nameless];
 }
@@ -249,12 +262,12 @@ function keyLines({ keyCount, keys }: { readonly keyCount: number; readonly keys
   if (keyCount === 0) return [];
   const names = keys.slice(0, NAMED_MAX).join(", ");
   const others = keyCount - Math.min(NAMED_MAX, keys.length);
-  const rest = others === 0 ? "" : ` and ${formatCount(others)} more, which --json lists`;
+  const rest = others === 0 ? "" : ` and ${formatCount(others)} more (use --json to list them)`;
   return [`  keys: ${names}${rest}`];
 }
 
 function verdict({ dir, out, saved, recordsSaved }: RepairDocument): string {
-  if (out === undefined) return `nothing could be read of ${dir}`;
+  if (out === undefined) return `nothing could be read from ${dir}`;
   const where = `${formatCount(recordsSaved)} records are in ${shellWord(out)}`;
-  return saved === "all" ? `all saved: ${where}` : `saved in part: ${where}`;
+  return saved === "all" ? `all saved: ${where}` : `partially saved: ${where}`;
 }

@@ -25,7 +25,10 @@ Examples:
   $ ringbench report before/ after/ --out comparison/
   $ ringbench report --schema > result.schema.json`;
 
-/** Characters of results from which a thread for histograms/ saves more time than it takes. */
+/**
+ * Total size of the results, in characters, above which writing histograms/ on a worker thread
+ * saves more time than starting the thread costs.
+ */
 const THREAD_FROM = 10e6;
 
 interface ReportFlags {
@@ -37,11 +40,11 @@ interface ReportFlags {
 
 export function reportVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("report")
-    .argument("[dir...]", "folders of results, or their JSON files")
-    .option("--out <dir>", "folder for the report (default: the folder, when there is one)")
-    .option("--claims <file>", "judge the claims of this experiment file by the result")
-    .option("--json", "one JSON document on standard output: the paths of the files")
-    .option("--schema", "print the JSON Schema of result.json, and nothing else")
+    .argument("[dir...]", "result folders, or their JSON files")
+    .option("--out <dir>", "folder for the report (default for a single result: its folder)")
+    .option("--claims <file>", "evaluate the claims in this experiment file against the result")
+    .option("--json", "print the file paths as one JSON document")
+    .option("--schema", "print the JSON Schema of result.json, and exit")
     .addHelpText("after", EXAMPLE)
     .action(async (dirs: string[], flags: ReportFlags) => {
       if (flags.schema) {
@@ -49,10 +52,10 @@ export function reportVerb(context: CliContext, done: (exit: Exit) => void): Com
         return;
       }
       if (dirs.length === 0) {
-        throw new UsageError("report needs <dir>, a folder with a result.json");
+        throw new UsageError("report requires <dir>, a folder with a result.json");
       }
       if (dirs.length > 1 && flags.out === undefined) {
-        throw new UsageError("several results need --out DIR for the comparison");
+        throw new UsageError("comparing several results requires --out DIR");
       }
       checkFolder("--out", flags.out);
       const files = dirs.map(documentFile);
@@ -68,7 +71,8 @@ export function reportVerb(context: CliContext, done: (exit: Exit) => void): Com
       const out = flags.out ?? path.dirname(files[0]!);
       const labels = dirs.map((dir) => path.basename(path.resolve(dir)));
       const paths = await write(out, documents, texts, labels, (file, text) => {
-        // The only copy of a result stays as it is, also where a person has formatted it.
+        // Never overwrite the source result: it may be the only copy, and may have been reformatted
+        // by hand.
         const isSource = files.length === 1 && path.resolve(file) === path.resolve(files[0]!);
         if (!isSource) saveFile(file, text);
       });
@@ -81,14 +85,20 @@ export function reportVerb(context: CliContext, done: (exit: Exit) => void): Com
     });
 }
 
-/** The stored text of a result does not change: only what is derived from it does. */
+/**
+ * Re-evaluates claims with the current method. This affects only the derived report; the stored
+ * result is not changed.
+ */
 async function withCurrentMethod(documents: readonly (Result | FaultResult)[]) {
   if (documents.every((each) => each.kind === "faults" || !each.claims)) return documents;
   const { updateClaims } = await import("../../../methods/claims/evaluate.ts");
   return documents.map((each) => (each.kind === "faults" ? each : updateClaims(each)));
 }
 
-/** Rejects with UsageError for a file without claims, and for those that do not fit the results. */
+/**
+ * Evaluates the claims in `file` against each result. Rejects with UsageError if the file has no
+ * claims, or if they do not apply to the results.
+ */
 async function withClaims(
   documents: readonly (Result | FaultResult)[],
   file: string,
@@ -98,20 +108,28 @@ async function withClaims(
   const text = readInput(file);
   return inFile(file, () =>
     documents.map((document) => {
-      if (document.kind === "faults") throw new UsageError("--claims is for results with figures");
+      if (document.kind === "faults")
+        throw new UsageError(
+          "--claims is not supported for results of --suite faults, which have no metrics",
+        );
       return { ...document, claims: judgeByRows(text, document.rows) };
     }),
   );
 }
 
-/** Also finds what `engines --suite faults` has left in a folder. */
+/**
+ * Resolves a path to its result file, or to the faults file that `engines --suite faults` writes.
+ */
 function documentFile(given: string): string {
   const faults = path.join(given, FAULTS_FILE);
   const isFaults = fs.existsSync(faults) && !fs.existsSync(path.join(given, "result.json"));
   return isFaults ? faults : resultFile(given);
 }
 
-/** Throws UsageError for several documents, if one of them is of `engines --suite faults`. */
+/**
+ * Writes the report. Throws UsageError if a result of `engines --suite faults` is one of several
+ * documents.
+ */
 async function write(
   out: string,
   documents: readonly (Result | FaultResult)[],
@@ -137,12 +155,12 @@ async function write(
   if (documents.length === 1) return saveFaults(out, faults, save);
   const which = labels[documents.indexOf(faults)];
   throw new UsageError(
-    `${which} is of --suite faults and cannot be compared; name it alone, or test all engines in ` +
-      "one run: ringbench engines --suite faults --engines A,B",
+    `${which} is a result of --suite faults and cannot be compared; report it separately, or ` +
+      "test all engines in one run: ringbench engines --suite faults --engines A,B",
   );
 }
 
-/** Warns in one line when the report replaces that of another result. */
+/** Warns if the new report replaces the report of a different result. */
 function warnOfOther(
   context: CliContext,
   out: string,
@@ -155,5 +173,5 @@ function warnOfOther(
   const held = isAlone ? readInput(file) : "";
   if (isAlone && (held === text || isDeepStrictEqual(JSON.parse(held), results[0]))) return;
   const what = isAlone ? "another result, which is replaced" : "a result, whose report is replaced";
-  context.warn(`--out ${out} held ${what}; to keep both, name a new folder`);
+  context.warn(`--out ${out} already contains ${what}; to keep both, use a new folder`);
 }

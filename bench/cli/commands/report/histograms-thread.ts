@@ -1,5 +1,5 @@
-// The thread on which `ringbench report` writes histograms/ of a large result, while the verb makes
-// the page.
+// The worker thread on which `ringbench report` writes the histograms/ folder of a large result,
+// while the main thread renders the page.
 
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { type HistogramPaths, writeHistograms } from "../../../../reports/files/write.ts";
@@ -9,7 +9,7 @@ import { serveTasks } from "../../../run/worker/work-thread.ts";
 export interface HistogramsTask {
   /** Folder of the report. */
   readonly out: string;
-  /** Checked results, as JSON. */
+  /** The results as JSON, already validated. */
   readonly texts: readonly string[];
 }
 

@@ -1,8 +1,8 @@
-// The command of a result, which `run RESULT` repeats.
+// Reconstructs the command that produced a result, so that `run RESULT` can rerun it.
 //
-//  1. The result may come from others. So it never says where to write or whom to connect to, and
-//     the programs that it would run have to be allowed.
-//  2. Engines get the defaults that they had.
+//  1. The result may come from an untrusted source. It therefore never controls output paths or
+//     network addresses, and the user must explicitly allow any program that it would run.
+//  2. Engines get the default settings that they had when the result was recorded.
 
 import path from "node:path";
 import type { Command } from "commander";
@@ -21,13 +21,13 @@ import { ALL_OUTPUTS, flagsOf } from "../../flags/given-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import type { NextCommand } from "../../program.ts";
 
-/** Commands whose results are run again. Others may have programs for values. */
+/** Commands whose results can be rerun. Other commands may have flags whose values are programs. */
 const REPEATED = ["choose", "engines", "quorum", "start", "ycsb load", "ycsb run"];
 
-/** Those with `--setting`. */
+/** Commands that accept `--setting`. */
 const SETTABLE = ["choose", "engines"];
 
-/** Flags of `run` that are answers to a result. */
+/** Flags of `run` that grant permissions to a result; they are not passed to the rerun command. */
 const PERMISSIONS = ["allow-code", "allow-commands"];
 
 type Flags = Readonly<Record<string, unknown>>;
@@ -49,12 +49,13 @@ interface Again {
 }
 
 /**
- * The command of a result. Throws UsageError for what it may not have.
+ * Returns the command that reruns a result. Throws UsageError if the result contains addresses,
+ * code or programs that are not allowed.
  *
- * @param text its experiment
- * @param by `run`, whose flags win over those of the result
- * @param out folder for data that stay
- * @param defaults those of engines that are others now
+ * @param text the result's experiment, as JSON
+ * @param by the `run` command, whose flags override those of the result
+ * @param out folder for data that is kept after the command
+ * @param defaults the former values of engine defaults that have changed since
  */
 export function commandAgain(
   file: string,
@@ -66,7 +67,7 @@ export function commandAgain(
   const over = flagsOf(by).filter(([name]) => !PERMISSIONS.includes(name));
   const isOver = (name: string) => over.some(([each]) => each === name);
   const kept = Object.entries(experiment[verb]!).filter(([name]) => {
-    // Other characters could hide another flag.
+    // A name with other characters could smuggle in a different flag.
     return /^[\w-]+$/.test(name) && !ALL_OUTPUTS.includes(name) && !isOver(name);
   });
   const flags = withSettings(verb, Object.fromEntries(kept), defaults);
@@ -86,10 +87,10 @@ export function commandAgain(
   const [store = flags.store] = over.flatMap(([name, values]) => (name === "store" ? values : []));
   const place = store === undefined ? { dir: path.join(out, "data") } : {};
   const again = { ...commandOf(verb, { ...flags, ...place, p }, over), earlier };
-  // A database that the command starts is loaded by it, too.
+  // If the command starts the database, it also loads it, so no separate load is needed.
   if (verb === "ycsb load" || isStarted(String(store))) return again;
   const loading = Object.entries({ ...flags, ...place, p }).flatMap(([name, value]) => {
-    // The runs of a list are all on the same records.
+    // All runs of a list of values use the same records, so the load uses the first value.
     const one = Array.isArray(value) && name !== "p" ? value[0] : value;
     return OF_LOADS.has(name) ? [[name, one]] : [];
   });
@@ -97,7 +98,9 @@ export function commandAgain(
   return { ...again, before: commandOf("ycsb load", Object.fromEntries(loading), elsewhere) };
 }
 
-/** Throws UsageError if the command has no flag for them. */
+/**
+ * Adds the former defaults as `--setting` flags. Throws UsageError if the command has no such flag.
+ */
 function withSettings(verb: string, flags: Flags, defaults: ChangedDefaults): Flags {
   const given = [flags.setting ?? []].flat().map(String);
   const earlier = [...defaults].flatMap(([engine, settings]) => {
@@ -107,14 +110,16 @@ function withSettings(verb: string, flags: Flags, defaults: ChangedDefaults): Fl
   if (earlier.length === 0) return flags;
   const setting = earlier.map((each) => each.join(""));
   if (SETTABLE.includes(verb)) return { ...flags, setting: [...given, ...setting] };
-  const what = `defaults have changed since, and ${verb} takes no settings of engines`;
-  throw new UsageError(`${what}: it had ${setting.join(", ")}`);
+  const what =
+    "engine defaults have changed since this result, and " +
+    `${verb} does not accept engine settings`;
+  throw new UsageError(`${what}: the result used ${setting.join(", ")}`);
 }
 
 /** Properties of YCSB that name files to write. */
 const WRITING = /^\s*(exportfile|hdrhistogram\.(fileoutput|output\.path))\s*=/;
 
-/** What `ycsb run` has in common with the load before it. */
+/** Flags that `ycsb run` shares with the `ycsb load` that precedes it. */
 const OF_LOADS = new Set([
   ...["engine", "dir", "p", "preset", "durability", "cache", "memory", "store"],
   ...["nodes", "n", "conflicts", "r", "w", "level", "fan-out", "repair"],
@@ -134,10 +139,10 @@ function refusePrograms(
   const programs = [rival].flat();
   if (programs.length === 0 || allowCommands === true) return;
   const what = `${file} would run ${programs.join(", ")}`;
-  throw new UsageError(`${what}: give --allow-commands if you trust it`);
+  throw new UsageError(`${what}: use --allow-commands if you trust it`);
 }
 
-/** Code of the user that `--setting` names. */
+/** Lists the user-supplied modules that `--setting` refers to. */
 function codeIn(setting: unknown): string[] {
   const texts = [setting ?? []].flat().map(String);
   return texts.flatMap((text) => {
@@ -147,7 +152,7 @@ function codeIn(setting: unknown): string[] {
 }
 
 function addressesIn(verb: string, { store, cluster, target }: Flags): string[] {
-  // Other targets are names, and the one of `ycsb` is a rate.
+  // Only `quorum` accepts addresses in --target. Elsewhere it is a name, or a rate for `ycsb`.
   const nodes = verb === "quorum" ? wordsOf(target).filter((word) => word.includes(":")) : [];
   const stores = wordsOf(store).filter((word) => !isStarted(word));
   return [...stores, ...wordsOf(cluster), ...nodes];

@@ -1,4 +1,4 @@
-// `ringbench run FILE`: runs an experiment file, a preset, a saved command, or a result again.
+// `ringbench run FILE`: runs an experiment file, a preset or a saved command, or reruns a result.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -48,12 +48,12 @@ Examples:
   $ ringbench run --schema > experiment.schema.json
 
 Presets: ${presetNames().join(", ")}.
-Published results (\`run published\` repeats them all): ${presetNames(PUBLISHED).join(", ")}.
-For clusters it prints the share of stale reads, and recommends a setting.
-To continue an interrupted run, repeat the command with the same --out.
+Published results (\`run published\` reruns them all): ${presetNames(PUBLISHED).join(", ")}.
+For clusters it prints the fraction of stale reads, and recommends a setting.
+To resume an interrupted run, repeat the command with the same --out.
 Format of the file: docs/experiments.md.`;
 
-const FIELDS = new SpecFields("run", [], { repeat: { otherwise: "as the file says" } });
+const FIELDS = new SpecFields("run", [], { repeat: { otherwise: "as set in the file" } });
 
 interface RunFlags extends LoadFlags {
   readonly out?: string;
@@ -74,7 +74,7 @@ interface RunFlags extends LoadFlags {
 export function runVerb(context: CliContext, done: (next: Exit | NextCommand) => void): Command {
   const command = new Command("run").argument(
     "[file]",
-    "an experiment file (YAML), a preset, or a result to run again",
+    "an experiment file (YAML), a preset, or a result to rerun",
   );
   return addFields(command, FIELDS.all)
     .option("--out <dir>", "folder for the runs and the report (default: results/<time>)")
@@ -84,15 +84,18 @@ export function runVerb(context: CliContext, done: (next: Exit | NextCommand) =>
     )
     .option("--dry-run", "print the plan, and an estimate of its duration after a short trial")
     .option(...KEEP)
-    .option("--live", "serve a page with the progress on this machine")
-    .option("--agents <host:port,...>", "machines that send the load, each with `ringbench agent`")
-    .option("--tls <ca,cert,key>", "PEM files for agents and a remote cluster, of `certs client`")
-    .option("--histories", "write histories of clients, for check-history")
-    .option("--allow-commands", "allow commands as faults, which --dry-run prints")
+    .option("--live", "serve a live progress page on this machine")
+    .option(
+      "--agents <host:port,...>",
+      "machines that generate the load, each running `ringbench agent`",
+    )
+    .option("--tls <ca,cert,key>", "PEM files for agents and a remote cluster, from `certs client`")
+    .option("--histories", "record client histories, for check-history")
+    .option("--allow-commands", "allow faults that run shell commands; --dry-run lists them")
     .option(WITH_CODE.flag, WITH_CODE.text)
-    .option("--allow-code", "allow code in a result that is run again, which is printed first")
+    .option("--allow-code", "allow the code in a result that is rerun; it is printed first")
     .option(...SAVE)
-    .option("--json", "one JSON document on standard output")
+    .option("--json", "print the result as one JSON document")
     .option("--list", "print the presets with their titles")
     .option("--schema", "print the JSON Schema of an experiment file")
     .addHelpText("after", EXAMPLE)
@@ -107,7 +110,7 @@ export function runVerb(context: CliContext, done: (next: Exit | NextCommand) =>
       }
       if (file === undefined) {
         const presets = presetNames().join(", ");
-        throw new UsageError(`run needs a file, or a preset: ${presets}`);
+        throw new UsageError(`run requires a file, or one of the presets: ${presets}`);
       }
       if (file === PUBLISHED && !fs.existsSync(file)) {
         done(await runPublished(context, flags, command));
@@ -130,7 +133,10 @@ function chooseOutFolder({ out }: RunFlags): string {
   return out ?? path.join("results", timestampName(wallClockMs()));
 }
 
-/** Reads the result that is to be run again, and provides its code. Undefined for other files. */
+/**
+ * Reads the result to rerun, and restores the code embedded in it. Returns undefined if the file is
+ * not a result.
+ */
 function prepareRepeat(context: CliContext, file: string, flags: RunFlags) {
   const earlier = earlierResult(file);
   if (earlier === undefined) return undefined;
@@ -139,12 +145,14 @@ function prepareRepeat(context: CliContext, file: string, flags: RunFlags) {
   return restoreCode(earlier, { isAllowed: flags.allowCode === true, out, show: context.out });
 }
 
-/** The experiment of a result, whose engines have the defaults that they had. */
+/**
+ * Returns the experiment of a result, with the engine defaults that applied when it was recorded.
+ */
 async function restoreExperiment({ experiment, engineDefaults }: EarlierResult): Promise<string> {
   return JSON.stringify(withDefaults(experiment, await changedDefaults(engineDefaults)));
 }
 
-/** Runs each in a folder of its own. */
+/** Runs every published experiment, each in its own folder. */
 function runPublished(context: CliContext, flags: RunFlags, command: Command): Promise<Exit> {
   const out = chooseOutFolder(flags);
   return runEach(context, presetNames(PUBLISHED), flags.json === true, (name, its) => {

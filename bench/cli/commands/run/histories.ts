@@ -1,5 +1,4 @@
-// `run --histories`: writes a file for each run, with all requests of its clients and their
-// answers.
+// `run --histories`: writes one file per run, with all client requests and their responses.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -17,7 +16,7 @@ export class RunHistories {
     this.#dir = path.join(out, "histories");
   }
 
-  /** Writes the history of a run, replacing that of an earlier try. */
+  /** Writes the history of a run, replacing that of an earlier attempt. */
   observe({ index, cluster }: PlannedRun): Pick<RunObserver, "onHistory"> {
     const file = path.join(this.#dir, `run-${index}.jsonl`);
     return {
@@ -29,10 +28,12 @@ export class RunHistories {
     };
   }
 
-  /** Lines that name the files, and the command that checks them. */
+  /** Returns lines that give the location of the files, and the command that checks them. */
   describe({ program }: CliContext): string[] {
     const check = `${program} check-history FILE --model register --format jsonl`;
     if (this.#strict.length === 0) return [`histories: ${this.#dir}`];
-    return [`histories: ${this.#dir}; of linearizable keyspaces each has to pass \`${check}\``];
+    return [
+      `histories: ${this.#dir}; each history of a linearizable keyspace must pass \`${check}\``,
+    ];
   }
 }

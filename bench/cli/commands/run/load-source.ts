@@ -1,4 +1,4 @@
-// `run --agents` and `--tls`: who sends the load, and with which credentials.
+// `run --agents` and `--tls`: selects the machines that generate the load, and their credentials.
 
 import type { ExperimentPlan } from "../../../plan/plan.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
@@ -26,18 +26,23 @@ export async function connectLoadSource(
   };
   const other = runs.find((run) => !isElsewhere(run));
   if (other !== undefined) {
-    const what = `--agents load what runs already, and the file has target ${other.target}`;
-    const fix = "give `target: remote` with its addresses, or the address of a store";
+    const what =
+      "--agents requires a running cluster or database, but the " +
+      `file has target ${other.target}`;
+    const fix = "use `target: remote` with the cluster's addresses, or the address of a store";
     throw new UsageError(`${what}: ${fix}`);
   }
   if (runs.some(({ workload }) => workload.trace !== undefined)) {
-    throw new UsageError("--agents have no file of a trace: leave them out");
+    throw new UsageError(
+      "--agents is not supported with a trace workload, since agents do not have the trace " +
+        "file: remove --agents",
+    );
   }
   const addresses = addressesIn("--agents", agents);
   const few = runs.find(({ clients }) => clients < addresses.length);
   if (few !== undefined) {
-    const what = `--agents: ${addresses.length} agents need as many clients`;
-    throw new UsageError(`${what}, and the file has ${few.clients}`);
+    const what = `--agents: ${addresses.length} agents require at least as many clients`;
+    throw new UsageError(`${what}, but the file has ${few.clients}`);
   }
   const { Agents } = await import("../../../agents/agents.ts");
   return { credentials, agents: await Agents.connect(addresses, credentials) };

@@ -1,16 +1,16 @@
-// `run published`: several experiments by one command.
+// `run published`: runs several experiments with one command.
 
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 
-/** The first of these that an experiment ends with is that of all. */
+/** Exit codes by priority: the overall code is the first of these that any experiment returned. */
 const WORST_FIRST = [Exit.interrupted, Exit.failed, Exit.bad, Exit.cannotTell];
 
 /**
- * Runs one after the other, until one is interrupted.
+ * Runs the experiments in sequence, and stops if one is interrupted.
  *
- * @param isJson whether each prints a JSON document; they become one, with the names as its fields
- * @param run prints with the context that it gets
+ * @param isJson whether each prints a JSON document; they are merged into one object, keyed by name
+ * @param run runs one experiment; it must print through the context that it receives
  */
 export async function runEach(
   context: CliContext,

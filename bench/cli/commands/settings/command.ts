@@ -24,7 +24,7 @@ Examples:
   $ ringbench settings lsm rocksdb --cache 1GiB
   $ ringbench settings docs/examples/tiny-engine.ts --json
 
-Give a setting with --setting ENGINE.NAME=VALUE. \`ringbench choose --try\` measures the profiles.`;
+To change one, use --setting ENGINE.NAME=VALUE. \`ringbench choose --try\` tests the profiles.`;
 
 interface SettingsFlags {
   readonly cache: string;
@@ -33,9 +33,12 @@ interface SettingsFlags {
 
 export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("settings")
-    .argument("[engines...]", "names, or paths of your own modules (default: all names)")
-    .option("--cache <size>", "the cache, which some defaults and profiles follow", "32MiB")
-    .option("--json", "one JSON document on standard output")
+    .argument(
+      "[engines...]",
+      "engine names, or paths of your own modules (default: all built-in engines)",
+    )
+    .option("--cache <size>", "cache size, on which some defaults and profiles depend", "32MiB")
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (given: readonly string[], flags: SettingsFlags) => {
       const cacheBytes = parseBytes("--cache", flags.cache, { min: 0 });
@@ -55,7 +58,10 @@ export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): 
     });
 }
 
-/** Loading checks the declarations of a user's module only for the default cache. */
+/**
+ * Loads an engine, and validates its declarations for this cache size. `loadEngine` validates a
+ * user's module only for the default size.
+ */
 async function loadFor(name: string, cacheBytes: number): Promise<EngineModule> {
   const module = await loadEngine(name);
   const wrong = malformedDeclaration(module, cacheBytes);

@@ -1,4 +1,4 @@
-// The settings and profiles of an engine in words, for `ringbench settings` and docs/settings.md.
+// Formats the settings and profiles of an engine, for `ringbench settings` and docs/settings.md.
 
 import type { EngineProfile, SettingSpec } from "../../../../engines/engine.ts";
 import { settingDefault } from "../../../../engines/options.ts";
@@ -6,7 +6,10 @@ import { formatCount } from "../../../../reports/text/format.ts";
 
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 
-/** A size is exact, in the largest unit that divides it, so that it can be typed again. */
+/**
+ * Formats a size exactly, in the largest unit that divides it, so that it can be passed back as a
+ * flag.
+ */
 export function settingValueText(name: string, value: boolean | number | string): string {
   if (typeof value !== "number") return `\`${value}\``;
   if (!Number.isInteger(value)) return String(value);
@@ -15,14 +18,14 @@ export function settingValueText(name: string, value: boolean | number | string)
   return `${formatCount(value / 1024 ** power)} ${UNITS[power]}`;
 }
 
-/** The default for the cache of the declaration, and how it follows from others. */
+/** Formats the default for the declaration's cache size, and how it derives from other values. */
 export function settingDefaultText(name: string, spec: SettingSpec): string {
   const value = settingValueText(name, settingDefault(spec));
   const { defaultText = value } = spec;
   return defaultText.split(";")[0] === value ? defaultText : `${value} (${defaultText})`;
 }
 
-/** Empty for a boolean or a module without a note. */
+/** Formats the allowed values. Returns "" for a boolean or module setting without a range note. */
 export function settingRangeText(name: string, spec: SettingSpec): string {
   const text = (value: number | string) => settingValueText(name, value);
   const parts = [
@@ -33,7 +36,7 @@ export function settingRangeText(name: string, spec: SettingSpec): string {
   return parts.join("; ");
 }
 
-/** Each setting as commands take it: `blockBytes=16KiB`. */
+/** Formats each setting as a command-line argument, such as `blockBytes=16KiB`. */
 export function profileWords({ settings }: EngineProfile): string[] {
   return Object.entries(settings).map(([name, value]) => {
     if (typeof value !== "number") return `${name}=${value}`;

@@ -31,12 +31,12 @@ import { onlyFlags, simDocument, simText } from "./document.ts";
 import type { SimNote, SimTask } from "./thread.ts";
 
 /**
- * The history of a seed is kept until it is judged, and the memory and time of judges grow with its
- * square. This limit takes about a gigabyte and a minute in the busiest scenario.
+ * The history of a seed stays in memory until it is checked, and the checkers need memory and time
+ * quadratic in its length. At this limit the busiest scenario takes about a gigabyte and a minute.
  */
 const MINUTES_MAX = 30;
 
-/** Longer reports are hard to read. */
+/** Maximum number of seeds in a report; longer reports are hard to read. */
 const ROWS_MAX = 12;
 
 const MS_PER_MINUTE = 60_000;
@@ -60,8 +60,8 @@ Examples:
       ringbench check-history h/history-1.jsonl --model register --format jsonl
 
 Exit code 1 if a guarantee was violated. The same seed gives the same run and the same digest on
-every machine. Each violation is printed with the command that repeats it, and with one that
-repeats the smallest part that still fails.`;
+every machine. Each violation is printed with a command that replays it, and with a command that
+replays the smallest subset of faults and operations that still fails.`;
 
 interface SimFlags {
   readonly seed?: string;
@@ -82,18 +82,21 @@ interface SimFlags {
 export function simVerb(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("sim")
     .option("--seed <n>", "the seed to run (default: 1)")
-    .option("--seeds <n>", "number of seeds, starting with 1")
-    .option("--first-seed <n>", "with --seeds: the first one")
-    .option("--scenario <name>", "what is run", SCENARIOS[0]!.name)
+    .option("--seeds <n>", "number of seeds to run, starting from 1")
+    .option("--first-seed <n>", "with --seeds: the seed to start from")
+    .option("--scenario <name>", "the scenario to run", SCENARIOS[0]!.name)
     .option("--minutes <n>", `virtual minutes of faults per seed, up to ${MINUTES_MAX}`, "1")
-    .option("--plant <bug>", "enable a bug of the scenario, to test the checks")
-    .option("--shrink <n>", "maximum number of runs to reduce a failure", "200")
-    .option("--only-faults <index,...>", "only these faults of the seed: 0,3-7 or none")
-    .option("--only-operations <index,...>", "only these operations of the seed")
+    .option("--plant <bug>", "inject one of the scenario's known bugs, to test the checkers")
+    .option("--shrink <n>", "maximum number of runs spent on shrinking a failure", "200")
+    .option("--only-faults <index,...>", "run only these faults of the seed: 0,3-7 or none")
+    .option("--only-operations <index,...>", "run only these operations of the seed")
     .option("--histories <dir>", "write the client history of each seed, for check-history")
-    .option("--ledger <file>", "run seeds that are missing in this file, and add them")
-    .option("--out <dir>", `write a report of the first ${ROWS_MAX} seeds over time`)
-    .option("--json", "one JSON document on standard output")
+    .option(
+      "--ledger <file>",
+      "continue after the seeds recorded in this file, and record the new ones",
+    )
+    .option("--out <dir>", `write a report with timelines of the first ${ROWS_MAX} seeds`)
+    .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: SimFlags) => {
       done(await sim(context, flags));
@@ -142,18 +145,20 @@ async function sim(context: CliContext, flags: SimFlags): Promise<Exit> {
   if (document.partial) return Exit.interrupted;
   if (document.violations.length > 0) return Exit.bad;
   if (document.operations > 0) return Exit.ok;
-  context.warn("nothing to judge: no client sent a request");
+  context.warn("nothing to check: no client sent a request");
   return Exit.cannotTell;
 }
 
-/** The first signal ends the simulation after the current work, the second ends the process. */
+/**
+ * The first signal stops the simulation after its current work; a second signal ends the process.
+ */
 async function runSimulation(
   context: CliContext,
   task: SimTask,
 ): Promise<{ readonly result: SimulationResult; readonly rows: readonly Row[] }> {
   const thread = WorkThread.take<SimTask, SimNote, SimulationResult>(
     new URL("./thread.ts", import.meta.url),
-    "the run did not fit in memory; take fewer --minutes, and more --seeds instead",
+    "the run did not fit in memory; use fewer --minutes and more --seeds instead",
   );
   const display = new ProgressDisplay(context);
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
@@ -184,8 +189,8 @@ function minutesOf(text: string): number {
   const minutes = parseTimeIn("min", "--minutes", text, { min: 0.01 });
   if (minutes <= MINUTES_MAX) return minutes;
   throw new UsageError(
-    `--minutes ${text}: at most ${MINUTES_MAX} for one seed, since the checks keep its whole ` +
-      "history in memory; run more --seeds instead",
+    `--minutes must be at most ${MINUTES_MAX}, got ${text}: the checkers keep a seed's ` +
+      "entire history in memory; run more --seeds instead",
   );
 }
 
@@ -193,20 +198,24 @@ function ledgerOf({ ledger, seed, firstSeed, plant, ...rest }: SimFlags): SimLed
   if (ledger === undefined) return undefined;
   const others = [seed, firstSeed, plant, rest.onlyFaults, rest.onlyOperations];
   if (others.every((flag) => flag === undefined)) return new SimLedger(ledger);
-  throw new UsageError("--ledger takes whole seeds that it chooses: give --seeds, how many");
+  throw new UsageError(
+    "--ledger chooses the seeds itself, and cannot be used with --seed, --first-seed, " +
+      "--plant, --only-faults or --only-operations: use --seeds to set how many to run",
+  );
 }
 
-/** @param next default for the first seed of several */
+/** @param next the first seed, unless `--seed` or `--first-seed` is given */
 function seedsOf(
   { seed, seeds, firstSeed }: SimFlags,
   next = 1,
 ): { firstSeed: number; seeds: number } {
   if (seeds === undefined) {
-    if (firstSeed !== undefined) throw new UsageError("--first-seed needs --seeds: how many");
+    if (firstSeed !== undefined)
+      throw new UsageError("--first-seed requires --seeds, the number of seeds to run");
     return { firstSeed: parseCount("--seed", seed ?? `${next}`, { min: 0 }), seeds: 1 };
   }
   if (seed !== undefined) {
-    throw new UsageError("--seed runs one seed and --seeds many: give one of them");
+    throw new UsageError("--seed cannot be used with --seeds: choose one");
   }
   const count = parseCount("--seeds", seeds, { min: 1, max: 10_000_000 });
   const max = Number.MAX_SAFE_INTEGER - count;
@@ -220,26 +229,34 @@ function plantedOf(scenario: Scenario, name: string | undefined): string | undef
   const others = SCENARIOS.filter(({ bugs }) => bugs.some((bug) => bug.name === name));
   if (names.includes(name) || others.length === 0) return oneOf("--plant", name, names);
   const all = others.map((other) => other.name).join(" or ");
-  const message = `--plant ${name} is not a bug of ${scenario.name}: add --scenario ${all}`;
+  const message =
+    `--plant ${name} is not a bug of scenario ` + `${scenario.name}: add --scenario ${all}`;
   throw new UsageError(message);
 }
 
-/** Throws UsageError for an index outside the plan of the seed. */
+/**
+ * Parses `--only-faults` and `--only-operations`. Throws UsageError for an index outside the seed's
+ * plan.
+ */
 function keptOf(
   { onlyFaults, onlyOperations }: SimFlags,
   scenario: Scenario,
   { firstSeed, seeds, minutes }: Pick<SimTask, "firstSeed" | "seeds" | "minutes">,
 ): KeptPart | undefined {
   if (onlyFaults === undefined && onlyOperations === undefined) return undefined;
-  if (seeds > 1) throw new UsageError("--only-faults and --only-operations need one --seed");
+  if (seeds > 1)
+    throw new UsageError("--only-faults and --only-operations require a single --seed");
   const all = keepAll(drawPlan(scenario, new Random(firstSeed), minutes));
   const pick = (flag: string, text: string | undefined, of: readonly number[]) => {
     if (text === undefined) return of;
     const indexes = parseIndexes(flag, text);
     const last = indexes.at(-1) ?? -1;
     if (last < of.length) return indexes;
-    const has = `the plan of seed ${firstSeed} has ${of.length}, numbered from 0`;
-    throw new UsageError(`${flag} names ${last}, but ${has}: --minutes and --scenario as printed?`);
+    const has = `the plan of seed ${firstSeed} has only ${of.length}, numbered from 0`;
+    throw new UsageError(
+      `${flag} contains index ${last}, but ${has}: use the same ` +
+        "--minutes and --scenario as the printed command",
+    );
   };
   return {
     faults: pick("--only-faults", onlyFaults, all.faults),
@@ -253,7 +270,9 @@ function scenarioText({ name, description, bugs }: Scenario): string {
   return lines.join("\n");
 }
 
-/** Throws UsageError when the folder cannot be written to, or has files of another run. */
+/**
+ * Throws UsageError if the folder is not writable, or already has a history for one of the seeds.
+ */
 function checkHistories(dir: string | undefined, firstSeed: number, seeds: number): void {
   if (dir === undefined) return;
   checkFolder("--histories", dir);
@@ -261,11 +280,13 @@ function checkHistories(dir: string | undefined, firstSeed: number, seeds: numbe
     const seed = Number(/^history-(\d+)\.jsonl$/.exec(name)?.[1] ?? -1);
     if (seed < firstSeed || seed >= firstSeed + seeds) continue;
     const file = path.join(dir, name);
-    throw new UsageError(`--histories: ${file} is there already: choose another, or remove it`);
+    throw new UsageError(
+      `--histories: ${file} already exists: remove it, or choose another folder`,
+    );
   }
 }
 
-/** Prints violations, and shows how far the simulation is. */
+/** Prints violations, and shows the progress of the simulation. */
 class SimProgress {
   readonly #display: ProgressDisplay;
   readonly #timer: Timer;
@@ -290,7 +311,7 @@ class SimProgress {
       this.#display.showStep(`${note.done} of ${seeds} seeds`, this.#advance(note.done));
     } else {
       for (const checker of note.checkers) {
-        this.#display.warn(`seed ${note.seed}: ${checker} is violated`);
+        this.#display.warn(`seed ${note.seed}: ${checker} found a violation`);
       }
     }
   }
@@ -300,7 +321,9 @@ class SimProgress {
     this.#display.clear();
   }
 
-  /** A timer drives the status, since the thread sends nothing while its checkers run. */
+  /**
+   * The status line is updated by a timer, since the thread sends nothing while its checkers run.
+   */
   #scheduleStatus(): () => void {
     return this.#timer.after(STATUS_EVERY_NS, () => {
       this.#showStatus();
@@ -312,20 +335,22 @@ class SimProgress {
     const { seed, virtualMs } = this.#reached;
     const { firstSeed, seeds, minutes } = this.#task;
     if (virtualMs === 0) return;
-    // Virtual time stands still while the checkers run.
+    // Virtual time does not advance while the checkers run.
     const activity = virtualMs === this.#shownMs ? ", checking the history" : "";
     this.#shownMs = virtualMs;
     const reached = virtualMs / MS_PER_MINUTE;
     const at =
       reached <= minutes
         ? `at ${reached.toFixed(2)} of ${minutes} virtual minutes`
-        : `after its ${minutes} virtual minutes, waiting for the last answers`;
+        : `after its ${minutes} virtual minutes, waiting for the last responses`;
     const place = seeds === 1 ? "" : ` (${seed - firstSeed + 1} of ${seeds})`;
     const share = this.#advance(seed - firstSeed + Math.min(1, reached / minutes));
     this.#display.showStatus(`seed ${seed}${place}: ${at}${activity}`, share);
   }
 
-  /** Returns the share that is done. It never falls, since that would begin a new estimate. */
+  /**
+   * Returns the completed fraction. It never decreases, since that would reset the time estimate.
+   */
   #advance(seedsDone: number): number {
     this.#share = Math.max(this.#share, seedsDone / this.#task.seeds);
     return this.#share;
@@ -360,7 +385,7 @@ function saveSimReport(
 }
 
 /**
- * A log of all simulation runs, one line each. The next run continues after the seeds in it, so
+ * A log of all simulation runs, one per line. The next run continues after the recorded seeds, so
  * that nightly runs always cover new seeds.
  */
 class SimLedger {
@@ -382,7 +407,10 @@ class SimLedger {
     return Math.max(1, ...same.map(({ firstSeed, seeds }) => firstSeed + seeds));
   }
 
-  /** Writes the run to the file at once, except for seeds that an interrupt left out. */
+  /**
+   * Appends the run to the file immediately. Seeds skipped because of an interrupt are not
+   * recorded.
+   */
   add(document: SimDocument): void {
     const { scenario, minutes, firstSeed, seeds, virtualHours, operations, digest } = document;
     if (seeds === 0) return;
@@ -407,6 +435,8 @@ function readRun(line: string, file: string, number: number): LedgerRun {
   try {
     return ledgerRunSchema.parse(JSON.parse(line));
   } catch {
-    throw new UsageError(`${file}:${number} is no line of a ledger: give another --ledger file`);
+    throw new UsageError(
+      `${file}:${number} is not a valid ledger entry: use another --ledger file`,
+    );
   }
 }

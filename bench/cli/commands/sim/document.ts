@@ -1,4 +1,4 @@
-// The document of `ringbench sim`: its creation from a simulation, and its text.
+// Builds the JSON document of `ringbench sim` from a simulation result, and formats it as text.
 
 import type { HistoryEvent } from "../../../../cluster/checking/history.ts";
 import type { Measures } from "../../../../cluster/simulation/outcome.ts";
@@ -16,7 +16,7 @@ import type { SimTask } from "./thread.ts";
 
 interface SimCommand {
   readonly realSeconds: number;
-  /** The command of this run without its seed; below, flags that follow the seed. */
+  /** `command` is the command line of this run up to its seed; `flags` are those after the seed. */
   readonly command: string;
   readonly flags: string;
   /** The requested run. */
@@ -48,7 +48,7 @@ export function simDocument(
     violations: result.violations.map((violation) => violationOf(violation, around)),
     seedsWithoutReads: [...result.seedsWithoutReads],
     figures: {
-      // Without a complete seed there are no figures.
+      // A scenario's metrics require at least one completed seed.
       ...(result.seeds === 0 ? {} : scenario.figures?.(result.measures.counts ?? {})),
       checked: result.checked,
       marks: result.marks,
@@ -99,7 +99,7 @@ function violationOf(
   };
 }
 
-/** Flags that run only this part of a plan. */
+/** Formats the flags that run only this subset of a plan. */
 export function onlyFlags({ faults, operations }: KeptPart): string {
   const list = formatIndexes(operations);
   return ` --only-faults ${formatIndexes(faults)} --only-operations ${list}`;
@@ -109,7 +109,7 @@ export function onlyFlags({ faults, operations }: KeptPart): string {
 const SHOWN_MAX = 60;
 
 /**
- * Formats history events with their line numbers. Of a long history, only the events that show the
+ * Formats history events with their line numbers. For a long history, only the events that show the
  * violation are kept.
  *
  * @param events 1-based numbers of the events that show the violation
@@ -141,9 +141,8 @@ export function simText(document: SimDocument): string {
   const rate = formatCount(figures.eventsPerSec);
   const lines = [
     `${scenario}: ${seeds} seed${seeds === 1 ? "" : "s"}, ${hours} virtual hours in ` +
-      `${figures.runSeconds.toFixed(1)} s, ` +
-      `${formatCount(events)} events (${rate} a second)`,
-    `clients     ${formatCount(operations)} operations, including the last reads`,
+      `${figures.runSeconds.toFixed(1)} s, ${formatCount(events)} events (${rate} per second)`,
+    `clients     ${formatCount(operations)} operations, including the final reads`,
     `faults      ${counts(document.faultsByKind)}`,
     `envelope    ${envelope(document)}`,
     `checked     ${counts(figures.checked)}`,
@@ -152,7 +151,7 @@ export function simText(document: SimDocument): string {
     ...own(figures),
     `digest      ${digest}`,
   ];
-  if (document.partial) lines.push("interrupted: seeds are missing");
+  if (document.partial) lines.push("interrupted: some seeds were not run");
   for (const violation of document.violations) lines.push("", ...violationLines(violation));
   if (document.violations.length === 0 && operations > 0) lines.push("all guarantees held");
   return `${lines.join("\n")}\n`;
@@ -172,27 +171,30 @@ function untested({ seeds, seedsWithoutReads }: SimDocument): string[] {
 
 function violationLines(violation: SimDocument["violations"][number]): string[] {
   const { checker, seed, message, replay, history, shrunk } = violation;
-  const lines = [`VIOLATED    ${checker}, seed ${seed}: ${message}`, `again       ${replay}`];
+  const lines = [`VIOLATED    ${checker}, seed ${seed}: ${message}`, `replay      ${replay}`];
   if (history !== undefined) lines.push("history", ...history.map(indented));
-  // The lines of a complete run are not printed.
-  else lines.push("            (lines are those of the file that --histories DIR writes)");
+  // The history of an unshrunk run is too long to print.
+  else lines.push("            (line numbers refer to the file that --histories DIR writes)");
   if (shrunk === undefined) return lines;
   const faults = `${shrunk.faults} of ${shrunk.ofFaults} faults`;
   const kept = `${faults} and ${shrunk.operations} of ${shrunk.ofOperations} planned operations`;
-  lines.push(`smallest    ${kept} are enough:`);
+  lines.push(`shrunk      ${kept} reproduce it:`);
   if (shrunk.stopped) {
-    lines.push("            (stopped after as many runs as --shrink has: less may be enough)");
+    lines.push("            (stopped at the --shrink limit: a smaller subset may also fail)");
   }
   lines.push(...shrunk.schedule.map(indented), `            ${shrunk.replay}`);
   const [first = "", ...more] = shrunk.message.split("\n");
-  return [...lines, `in it       ${first}`, ...more.map(indented), ...shrunk.history.map(indented)];
+  return [...lines, `violation   ${first}`, ...more.map(indented), ...shrunk.history.map(indented)];
 }
 
 function indented(line: string): string {
   return `              ${line}`;
 }
 
-/** The claimed limits, with the largest use of each: "diskLosses 1 of 2". */
+/**
+ * Formats the fault limits within which the guarantees are claimed, with the peak use of each:
+ * "diskLosses 1 of 2".
+ */
 function envelope({ envelope: claimed, used }: SimDocument): string {
   const parts = Object.entries(claimed).map(([name, value]) => {
     return name in used ? `${name} ${used[name]} of ${value}` : `${name} ${value}`;
@@ -200,7 +202,7 @@ function envelope({ envelope: claimed, used }: SimDocument): string {
   return parts.join(", ");
 }
 
-/** Figures that were counted without a claim. */
+/** Formats anomalies that were counted although no guarantee rules them out. */
 function measured({ guarantees, lostUpdates }: SimDocument["figures"]): string[] {
   const lines: string[] = [];
   if (guarantees !== undefined) {
@@ -208,16 +210,16 @@ function measured({ guarantees, lostUpdates }: SimDocument["figures"]): string[]
       const counted = `${formatCount(violated)} of ${formatCount(checked)}`;
       return `${name} ${counted} (${(100 * rate).toFixed(2)} %)`;
     });
-    lines.push(`sessions    not claimed under these settings: broken ${rates.join(", ")}`);
+    lines.push(`sessions    not guaranteed with these settings; violations: ${rates.join(", ")}`);
   }
   if (lostUpdates !== undefined) {
-    const why = lostUpdates === 0 ? "" : ", which last write wins allows";
+    const why = lostUpdates === 0 ? "" : ", which last-write-wins permits";
     lines.push(`lost        ${formatCount(lostUpdates)} updates${why}`);
   }
   return lines;
 }
 
-/** The scenario's own figures: one line per name, or per entry of a group. */
+/** Formats the scenario-specific metrics: one line per metric, or per entry of a group. */
 function own(figures: SimDocument["figures"]): string[] {
   const { checked, marks, guarantees, lostUpdates, ...rest } = figures;
   const { eventsPerSec, realSeconds, runSeconds, ...ofScenario } = rest;

@@ -1,4 +1,5 @@
-// The thread on which `ringbench sim` runs its seeds, since a judge may block it for seconds.
+// The worker thread on which `ringbench sim` runs its seeds, since a checker can block its thread
+// for seconds.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -31,13 +32,13 @@ export interface SimTask {
   readonly planted: string | undefined;
   readonly kept: KeptPart | undefined;
   readonly shrinkAttemptsMax: number;
-  /** Folder for the histories of clients. */
+  /** Folder for client histories. */
   readonly histories: string | undefined;
   /** Number of seeds, from the first, that get a row in the report. */
   readonly rowsMax: number;
 }
 
-/** Messages of the thread during a run. */
+/** Messages that the thread sends during a run. */
 export type SimNote =
   | { readonly kind: "violated"; readonly seed: number; readonly checkers: readonly string[] }
   | { readonly kind: "attempt"; readonly line: string }
@@ -53,7 +54,7 @@ const KINDS: Readonly<Record<HistoryFunction, OperationKind>> = {
 };
 const BEAT_NS = 1e8;
 
-/** Only every tenth run of the search for a smaller plan is reported, and every tenth seed. */
+/** Only every tenth shrinking attempt, and every tenth seed, is reported. */
 const SHOWN_EVERY = 10;
 
 serveTasks<SimTask, SimNote, SimulationResult>((task, { signal, tell }) => {
@@ -87,7 +88,7 @@ serveTasks<SimTask, SimNote, SimulationResult>((task, { signal, tell }) => {
   });
 });
 
-/** Shows progress of the search for a smaller plan, which may take many runs. */
+/** Formats the progress of shrinking a failing plan, which may take many runs. */
 function attemptLine(
   { seed, checker, attempts, plan, isFailing }: ShrinkAttempt,
   attemptsMax: number,
@@ -150,13 +151,15 @@ function seedRow(scenario: string, seed: number, seen: SeedOutcome): Row {
     ...rest,
     succeeded,
     partial: false,
-    notes: [`scenario ${scenario} in virtual time: rates are those that clients asked at`],
+    notes: [
+      `scenario ${scenario} in virtual time: throughput is the load that the clients offered`,
+    ],
     events: timeline.map((event) => ({ ...event })),
     stats: { ...seen.faultsByKind },
   };
 }
 
-/** Completed operations, ordered by their end. */
+/** Returns the completed operations, ordered by completion time. */
 function askedOf(history: readonly HistoryEvent[]): Asked[] {
   const open = new Map<number, HistoryEvent>();
   const asked: Asked[] = [];

@@ -1,4 +1,4 @@
-// `ringbench start`, which `npm start` runs: a first look at the engines and at quorums.
+// `ringbench start`, which `npm start` runs: an introductory comparison of engines and quorums.
 
 import path from "node:path";
 import { Command, Option } from "commander";
@@ -27,12 +27,12 @@ Examples:
   $ ringbench start --engines lsm,rocksdb --seconds 60
   $ ringbench start --clients 1,16
 
-Several values, as --clients 1,16, give one comparison for each, and for each combination of them.`;
+Lists of values, such as --clients 1,16, produce one comparison for each combination.`;
 
 const NOT_KEPT =
-  "--keep: every start inserts records, so that a kept store would be filled anew: leave it out, " +
-  "or compare workloads that insert nothing with `engines --suite ycsb --benchmarks " +
-  "workloada,workloadb,workloadc,workloadf --keep DIR`";
+  "--keep is not supported by start, whose workloads insert records, so a kept store would " +
+  "have to be reloaded: remove it, or compare workloads without inserts using `engines " +
+  "--suite ycsb --benchmarks workloada,workloadb,workloadc,workloadf --keep DIR`";
 
 export function startVerb(context: CliContext, done: (exit: Exit) => void): Command {
   const fields = START_FIELDS.all.filter((field) => field !== WITH_CODE);

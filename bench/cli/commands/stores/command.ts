@@ -1,5 +1,5 @@
-// `ringbench stores`: starts other databases on this machine, and removes from any of them
-// what ringbench wrote there.
+// `ringbench stores`: starts external databases on this machine, and removes the data that
+// ringbench wrote to a database.
 
 import { Command } from "commander";
 import { DURABILITIES } from "../../../../engines/engine.ts";
@@ -46,11 +46,13 @@ interface UpFlags {
   readonly json?: true;
 }
 
-/** Throws UsageError for a shape that the store cannot have. */
+/** Parses the topology flags. Throws UsageError for a topology that the store does not support. */
 function shapeOf(name: LocalStore, { nodes, replicas, keep }: UpFlags): LocalShape {
   const { nodes: count, replicasMax, misfit }: LocalKind = LOCAL_KINDS[name];
   if (replicas !== undefined && replicasMax === 0) {
-    throw new UsageError(`${name} has no --replicas: each of its --nodes has all records`);
+    throw new UsageError(
+      `${name} does not support --replicas: each of its --nodes holds all records`,
+    );
   }
   const shape: LocalShape = {
     nodes: parseCount("--nodes", nodes ?? `${count.default}`, { min: 1, max: count.max }),
@@ -75,17 +77,18 @@ export function storesVerb(context: CliContext, done: (exit: Exit) => void): Com
 function upCommand(context: CliContext): Command {
   return new Command("up")
     .description("start the servers of a database on this machine, and stop them on Ctrl-C")
-    .argument("<store>", `${LOCAL_STORES.join(", ")}; its programs must be on the PATH`)
+    .argument("<store>", `${LOCAL_STORES.join(", ")}; its executables must be on the PATH`)
     .option(
       "--nodes <n>",
-      "servers that accept writes (default: 1; etcd, cassandra 3); 3 of redis are a cluster",
+      "servers that accept writes (default: 1; 3 for etcd and " +
+        "cassandra); 3 redis servers form a cluster",
     )
-    .option("--replicas <n>", "replicas of each, for redis and postgres (default: 0)")
-    .requiredOption("--dir <dir>", "a new folder for their data, or one kept by --keep")
+    .option("--replicas <n>", "replicas per server, for redis and postgres (default: 0)")
+    .requiredOption("--dir <dir>", "a new folder for the servers' data, or a folder kept by --keep")
     .option("--durability <level>", DURABILITIES.join(", "), "os")
-    .option("--download", "fetch Cassandra, 70 MB, from Maven Central if it is not here")
-    .option("--keep", "keep the data at the end")
-    .option("--json", "one line when all serve: {address, servers: [name]}")
+    .option("--download", "download Cassandra (70 MB) from Maven Central if it is not installed")
+    .option("--keep", "keep the data on exit")
+    .option("--json", "print one line once all servers are up: {address, servers: [name]}")
     .addHelpText("after", EXAMPLE)
     .action(async (name: string, flags: UpFlags) => {
       await serve(context, oneOf("store", name, LOCAL_STORES), flags);
@@ -105,7 +108,11 @@ async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Pro
       const { address, names } = servers;
       const document: StartedStore = { address, servers: names };
       if (flags.json) context.out(`${JSON.stringify(document)}\n`);
-      else context.out(`${names.join(", ")}: all serve. Ctrl-C ends them.\n--store ${address}\n`);
+      else
+        context.out(
+          `${names.join(", ")}: all servers are up. Press Ctrl-C to ` +
+            `stop them.\n--store ${address}\n`,
+        );
       while (!interrupt.signal.aborted) {
         commanded.tellChanges();
         await sleepUntil(context, WATCH_EVERY_MS, interrupt.signal);
@@ -119,7 +126,11 @@ async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Pro
   }
 }
 
-/** Resolves to what closes them. Without commands the servers are of use all the same. */
+/**
+ * Listens for fault commands such as `stores kill`, and resolves to a function that stops
+ * listening. A failure is only a warning, since the servers are still usable without these
+ * commands.
+ */
 async function openCommands(
   context: CliContext,
   dir: string,
@@ -128,8 +139,8 @@ async function openCommands(
   try {
     return await serveCommands(dir, (command) => commanded.carryOut(command));
   } catch (error) {
-    const what = `\`stores kill\` and the like cannot reach these servers`;
-    context.warn(`${what} (${(error as Error).message}): take a --dir with a shorter path`);
+    const what = "`stores kill` and the other fault commands cannot reach these servers";
+    context.warn(`${what} (${(error as Error).message}): use a --dir with a shorter path`);
     return () => {};
   }
 }
@@ -142,20 +153,23 @@ interface ClearFlags {
 function clearCommand(context: CliContext): Command {
   return new Command("clear")
     .description("remove only what ringbench wrote to a database")
-    .requiredOption("--store <address>", "as for ycsb load: redis://HOST:PORT")
-    .option("--space <name>", "what to remove: all under ringbench:NAME", YCSB_SPACE)
+    .requiredOption(
+      "--store <address>",
+      "address of the database, as for ycsb load: redis://HOST:PORT",
+    )
+    .option("--space <name>", "namespace to remove: everything under ringbench:NAME", YCSB_SPACE)
     .action((flags: ClearFlags) => clear(context, flags));
 }
 
 async function clear(context: CliContext, { store: address, space }: ClearFlags): Promise<void> {
   if (!/^[a-z\d-]+$/i.test(space)) {
-    throw new UsageError('--space is a name of letters, digits and "-"');
+    throw new UsageError('--space must contain only letters, digits and "-"');
   }
   const store = await connect(address, { space, isHurt: true });
   const place = withoutPasswords(address);
   try {
     const wasThere = await clearSpace(store, { space, place });
-    const what = wasThere ? `removed ringbench:${space}` : `there is no ringbench:${space}`;
+    const what = wasThere ? `removed ringbench:${space}` : `ringbench:${space} does not exist`;
     context.out(`${place}: ${what}\n`);
   } finally {
     await store.close();
@@ -175,18 +189,21 @@ interface ConformFlags {
 
 function conformCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("conform")
-    .description("test whether your own adapter keeps the contract")
-    .requiredOption("--store <module#address>", "its module and a store: ./mine.ts#mine://HOST")
-    .option("--no-scans", "skip the tests of scans")
+    .description("test whether a custom adapter follows the store contract")
+    .requiredOption(
+      "--store <module#address>",
+      "the adapter module and a store address: ./mine.ts#mine://HOST",
+    )
+    .option("--no-scans", "skip the scan tests")
     .action(async (flags: ConformFlags) => done(await conform(context, flags)));
 }
 
-/** Each case has a space of its own, which it removes. */
+/** Runs the conformance cases. Each case uses its own namespace, and removes it afterwards. */
 async function conform(context: CliContext, { store, scans }: ConformFlags): Promise<Exit> {
   let failed = 0;
   for (const { name, needs, run } of STORE_CASES) {
     if (needs === "scans" && !scans) {
-      context.out(`-     ${name}: without scans\n`);
+      context.out(`-     ${name}: skipped (--no-scans)\n`);
       continue;
     }
     try {
@@ -199,7 +216,7 @@ async function conform(context: CliContext, { store, scans }: ConformFlags): Pro
       }
       failed++;
       const { code, message } = error as StoreError;
-      // Nothing else can be tried at such an address.
+      // With an invalid or unreachable address, no other case can run either.
       if (code === "STORE_ADDRESS" || code === "STORE_UNREACHABLE") throw error;
       context.out(`FAIL  ${name}\n      ${withoutPasswords(oneLine(message))}\n`);
     }

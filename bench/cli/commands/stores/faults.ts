@@ -1,6 +1,6 @@
-// `ringbench stores kill`, `pause`, `resume`, `restart` and `promote`: faults of the servers that
-// `stores up` has started. That process owns them. So it carries the commands out, and tells its
-// own user about them.
+// `ringbench stores kill`, `pause`, `resume`, `restart` and `promote`: inject faults into the
+// servers that `stores up` started. The `stores up` process owns the servers, so it executes these
+// commands, and also reports them on its own terminal.
 
 import { Command } from "commander";
 import { shellWord } from "../../../../reports/text/format.ts";
@@ -20,7 +20,7 @@ interface Action {
 const ACTIONS: Readonly<Record<string, Action>> = {
   kill: {
     help: "kill a server, like kill -9",
-    done: "is killed",
+    done: "was killed",
     run: (servers, name) => servers.kill(name),
   },
   pause: {
@@ -30,17 +30,17 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
   resume: {
     help: "resume a paused server",
-    done: "goes on",
+    done: "has resumed",
     run: (servers, name) => servers.goOn(name),
   },
   restart: {
-    help: "restart a server, after a clean shutdown if it runs",
-    done: "runs again",
+    help: "restart a server, shutting it down cleanly first if it is running",
+    done: "is running again",
     run: (servers, name) => servers.restart(name),
   },
   promote: {
     help: "fail over to a replica, or make a member the leader",
-    done: "takes the writes",
+    done: "now accepts writes",
     run: (servers, name) => servers.promote(name),
   },
 };
@@ -49,22 +49,22 @@ export function faultCommands(context: CliContext): Command[] {
   return Object.entries(ACTIONS).map(([action, { help }]) => {
     return new Command(action)
       .description(help)
-      .argument("<name>", "the server, as `stores up` names it: redis-2")
-      .requiredOption("--dir <dir>", "the folder that `stores up` was given")
+      .argument("<name>", "server name, as printed by `stores up`: redis-2")
+      .requiredOption("--dir <dir>", "the folder that was passed to `stores up`")
       .action(async (name: string, { dir }: { readonly dir: string }) => {
         context.out(`${await sendCommand(dir, { action, name })}\n`);
       });
   });
 }
 
-/** The servers of `stores up`, and what its user knows of them. */
+/** Executes fault commands on the servers of `stores up`, and tracks their last reported state. */
 export class CommandedServers {
   readonly #context: CliContext;
   readonly #dir: string;
   readonly #servers: LocalServers;
   readonly #down = new Set<string>();
   readonly #paused = new Set<string>();
-  /** Those with a command under way. */
+  /** Servers with a command in progress. */
   readonly #busy = new Set<string>();
 
   constructor(context: CliContext, dir: string, servers: LocalServers) {
@@ -73,18 +73,18 @@ export class CommandedServers {
     this.#servers = servers;
   }
 
-  /** Tells which servers have ended, or run again, without a command. */
+  /** Reports servers that have exited or come back up other than through a command. */
   tellChanges(): void {
     for (const name of this.#servers.names) {
       const isDown = !this.#servers.isRunning(name);
       if (isDown === this.#down.has(name) || this.#busy.has(name)) continue;
       this.#note(name);
-      const what = isDown ? `has ended; ${this.#restartOf(name)}` : "runs again";
+      const what = isDown ? `has exited; ${this.#restartOf(name)}` : "is running again";
       this.#context.warn(`${name} ${what}`);
     }
   }
 
-  /** Resolves to what was done. Rejects with StoreError when it cannot be done. */
+  /** Resolves to a description of the outcome. Rejects with StoreError if the command fails. */
   async carryOut({ action, name }: ServerCommand): Promise<string> {
     const reason = this.#whyNot(action, name);
     if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
@@ -101,7 +101,10 @@ export class CommandedServers {
     else if (action !== "promote") this.#paused.delete(name);
     if (action === "restart" && this.#down.has(name)) {
       const why = "its data is older than that of the primary, which is unreachable";
-      throw new StoreError("STORE_UNREACHABLE", `${name} stays down: ${why}; restart that first`);
+      throw new StoreError(
+        "STORE_UNREACHABLE",
+        `${name} remains down: ${why}; restart the primary first`,
+      );
     }
     const now = this.#servers.address;
     const line = `${name} ${done}${now === address ? "" : `: --store ${now}`}`;
@@ -112,12 +115,12 @@ export class CommandedServers {
   #whyNot(action: string, name: string): string | undefined {
     const { names } = this.#servers;
     if (!Object.hasOwn(ACTIONS, action))
-      return `these servers do not support ${quoted(action)}: start them again`;
-    if (!names.includes(name)) return `no server ${quoted(name)} here; ${knownNames(name, names)}`;
-    if (this.#busy.has(name)) return `${name} is busy with another command: wait until it ends`;
+      return `these servers do not support ${quoted(action)}: rerun \`stores up\``;
+    if (!names.includes(name)) return `unknown server ${quoted(name)}; ${knownNames(name, names)}`;
+    if (this.#busy.has(name)) return `${name} is busy with another command: wait until it finishes`;
     if (action === "restart" || action === "promote") return undefined;
-    if (!this.#servers.isRunning(name)) return `${name} is down already; ${this.#restartOf(name)}`;
-    if (action === "pause" && this.#paused.has(name)) return `${name} is paused already`;
+    if (!this.#servers.isRunning(name)) return `${name} is already down; ${this.#restartOf(name)}`;
+    if (action === "pause" && this.#paused.has(name)) return `${name} is already paused`;
     if (action === "resume" && !this.#paused.has(name)) return `${name} is not paused`;
     return undefined;
   }
@@ -129,6 +132,6 @@ export class CommandedServers {
 
   #restartOf(name: string): string {
     const { program } = this.#context;
-    return `\`${program} stores restart ${name} --dir ${shellWord(this.#dir)}\` starts it again`;
+    return `restart it with \`${program} stores restart ${name} --dir ${shellWord(this.#dir)}\``;
   }
 }

@@ -53,17 +53,17 @@ Examples:
       -threads 64
   $ ringbench ycsb run --cluster 127.0.0.1:7101 --preset workloadb -threads 256
 
---preset has YCSB's core workloads without a file; -P takes YCSB's own files, which come with YCSB
-(folder workloads of github.com/brianfrankcooper/YCSB). A folder belongs to one engine,
-or to one cluster: --nodes makes one in this process, with a node on the engine each.
-Several values, as -threads 1,16, are a run for each, and for each combination of them.
+--preset selects a built-in YCSB core workload; -P reads the workload files that ship with YCSB
+(the workloads folder of github.com/brianfrankcooper/YCSB). A data folder belongs to one engine
+or to one cluster. --nodes runs an in-process cluster, in which every node uses the engine.
+Lists of values, such as -threads 1,16, produce one run for each combination.
 --store takes the address of a database, or one of ${LOCAL_STORES.join(", ")}:
-the command then starts it, and ends it with its records. So ycsb run loads them itself.
+that server is then started, and discarded with its records afterwards, so ycsb run loads them too.
 
 Engines: ${engineNames().join(", ")}, or the path or package of your own.
--P, -p, -threads, -target, -s and -l are YCSB's. Properties of ours begin with "ringbench.".`;
+-P, -p, -threads, -target, -s and -l work as in YCSB. Extra properties begin with "ringbench.".`;
 
-/** The flags that this file reads itself. */
+/** The flags that this file reads directly; all others are read into the spec. */
 interface YcsbFlags extends AddressFlags {
   readonly db?: string;
   readonly dir?: string;
@@ -83,18 +83,18 @@ function createPhaseCommand(
   const command = addFields(new Command(phase).description(description), OWN_FIELDS)
     .option(...SAVE)
     .option(WITH_CODE.flag, WITH_CODE.text)
-    .option("--out <dir>", "write a report there")
-    .option("--json", "the result as one JSON document on standard output instead of the text");
+    .option("--out <dir>", "write the report to this folder")
+    .option("--json", "print the result as one JSON document instead of text");
   const { all } = YCSB_FIELDS[phase];
   addFields(command, [...RUN_SETTINGS[phase].all, ...ADDRESS_FIELDS]);
-  // The settings of clusters are left, and come last in the help.
+  // Only the cluster settings remain; they come last in the help.
   const added = new Set(command.options.map((option) => option.name()));
   const rest = all.filter((field) => !added.has(flagName(field)));
   return addFields(command, rest)
     .addHelpText("after", EXAMPLE)
     .action(async (flags: YcsbFlags) => {
       const { db, dir, store } = flags;
-      if (db !== undefined) throw new UsageError(`-db is refused; ${explainBinding(db)}`);
+      if (db !== undefined) throw new UsageError(`-db is not supported; ${explainBinding(db)}`);
       const plan = planYcsb(phase, readSpec(command, all), explainBindingProperty);
       checkYcsbFiles(plan.runs[0].resolved.client);
       const exit = plan.startsServer ? undefined : await limitCommand(plan.memoryBytes, dir);
@@ -102,8 +102,9 @@ function createPhaseCommand(
       if (phase !== "load" || store === undefined) return;
       context.warn(
         plan.startsServer
-          ? `${store} has ended, with its records: ycsb run --store ${store} loads its own`
-          : `the records stay for ycsb run; ${clearAdvice(context, store)}`,
+          ? `${store} has been stopped, and its records discarded: ycsb run --store ${store} ` +
+              "loads its own records"
+          : `the records are kept for ycsb run; ${clearAdvice(context, store)}`,
       );
     });
 }
@@ -132,7 +133,7 @@ function measure(
           return { connection, addresses: addressesOf(flags) };
         },
         status: client.status ? printStatus(client, session.emit) : undefined,
-        ...(isQuiet && { onBegin: (label) => session.warn(`${label} begins`) }),
+        ...(isQuiet && { onBegin: (label) => session.warn(`starting ${label}`) }),
       };
       return prepareYcsb(plan, options, session);
     },
@@ -157,7 +158,7 @@ function printStatus(
   return {
     intervalNs: statusIntervalSec * 1e9,
     print: (progress, operations) => {
-      // YCSB counts operations whatever becomes of them (its ClientThread).
+      // YCSB counts operations regardless of their outcome (see its ClientThread).
       const all = { ...progress, opsPerSec: progress.answeredPerSec };
       emit({ type: "info", message: ycsbStatusLine(label, wallClockMs(), all, operations) });
     },

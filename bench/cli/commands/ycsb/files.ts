@@ -33,13 +33,13 @@ export function writeYcsbOutput(
   if (isJson) out(`${JSON.stringify(result)}\n`);
   else if (client.exportFile === undefined) out(formatText());
   const [first] = result.rows;
-  // An interrupt before the first run must not replace the files of an earlier one.
+  // An interrupt before the first run must not overwrite the files of an earlier invocation.
   if (first === undefined) return;
   if (client.exportFile !== undefined) saveFile(client.exportFile, formatText());
   if (client.histogramFileOutput) writeYcsbHistograms(first, client, Date.parse(result.startedAt));
 }
 
-/** Names the settings that distinguish a run, in the style of YCSB, which has no such lines. */
+/** Formats the settings that distinguish a run. YCSB has no such lines; they imitate its style. */
 function formatFactors({ factors = {} }: Row): string {
   const lines = Object.entries(factors).map(([name, value]) => {
     return `[OVERALL], ${name[0]!.toUpperCase()}${name.slice(1)}, ${value}\n`;
@@ -64,16 +64,17 @@ function formatMeasurements(row: Row, client: ClientProperties): string {
 }
 
 /**
- * Writes `<path><operation>.hdr` for each operation, with intervals in microseconds, by the clocks
- * of `measurementInterval`. The intervals are those of the recorder, while YCSB's are as long as
- * those of its status lines.
+ * Writes `<path><operation>.hdr` for each operation, with latencies in microseconds.
+ * `measurementInterval` selects service time, response time (from the intended start), or both. The
+ * log's intervals are those of the recorder, whereas YCSB uses its status interval.
  */
 function writeYcsbHistograms(row: Row, client: ClientProperties, startedAtMs: number): void {
   const { measurementInterval: clocks, histogramOutputPath: pathPrefix } = client;
   const names = new Set(row.intervals.flatMap((each) => Object.keys(each.serviceHistograms ?? {})));
   for (const name of names) {
     const service = (interval: Interval) => interval.serviceHistograms?.[name];
-    // In closed loop, operations are due when they are sent, so both times are equal.
+    // In a closed loop, the intended start is the send time, so response and service time are
+    // equal.
     const response = (interval: Interval) =>
       interval.responseHistograms?.[name] ?? service(interval);
     const files: [string, (interval: Interval) => string | undefined][] = [];
@@ -114,7 +115,7 @@ function inMicroseconds(histogram: Histogram): Histogram {
   return scaled;
 }
 
-// YCSB's status line shows the metrics since the previous one, in microseconds
+// YCSB's status line shows latencies since the previous line, in microseconds.
 
 const PERCENTILES = [50, 90, 99, 99.9, 99.99] as const;
 

@@ -1,14 +1,14 @@
-# Compares this checkout with the commit where it left the default branch, and fails if it is
+# Compares this checkout with its merge base with the default branch, and fails if it is
 # slower. Start it with `npm run gate`; further flags go to `ringbench gate ab`.
 set -e
 cd "$(dirname "$0")/.."
 
-# Runs in the top folder of both versions. `true` does nothing.
+# The build command, run in the root folder of each version. `true` does nothing.
 build={{build}}
-# The module that is measured, from the top folder.
+# The module that is measured, relative to the root folder.
 engine={{engine}}
 
-# Both versions run at once on one core, so that noise affects them alike. Only Linux can do this.
+# Both versions run concurrently on one core, so that noise affects them equally (Linux only).
 if command -v taskset >/dev/null; then set -- --together "$@"; fi
 
 ringbench gate ab --build "$build" --metrics opsPerSec --fail-on regressed "$@" -- \
