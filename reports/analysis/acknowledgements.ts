@@ -1,9 +1,11 @@
-// What an acknowledged write survives, and whether each read sees it: from the settings of a row.
+// Derives from the settings of a row which failures an acknowledged write survives, and whether
+// every read sees it.
 //
-//  1. Where a write waits for several servers, all of these must fail before it is lost.
-//  2. What must fail is told by the durability: the process, the machine with its memory, or the
-//     disk.
-//  3. A store with a primary also loses what a replica lacks that takes over.
+//  1. If a write waits for several servers, all of them must fail before it is lost.
+//  2. The durability level determines which component must fail: the process, the machine (and with
+//     it the page cache), or the disk.
+//  3. A store with a primary also loses writes when it fails over to a replica that is missing
+//     them.
 
 import type { ClusterSettings, Row } from "../model/result.ts";
 
@@ -20,7 +22,10 @@ const FAILING: Readonly<Record<Row["durability"], Part>> = {
   sync: DISK,
 };
 
-/** Completes "it loses acknowledged writes if"; undefined for levels that nobody here knows. */
+/**
+ * Returns the end of the sentence "it loses acknowledged writes if ...", or undefined for an
+ * unknown consistency level.
+ */
 export function lossOf({ cluster, durability }: Row): string | undefined {
   const part = FAILING[durability];
   if (cluster === undefined || cluster.n === 1) return `its ${part.one} fails`;
@@ -33,27 +38,31 @@ function severalFail(count: number | undefined, { one, several }: Part): string 
   return count > 1 ? `${count} ${several} fail at once` : `one ${one} fails`;
 }
 
-/** Other databases, by the names of their levels. */
+/** Describes the loss condition for external databases, from the name of their write level. */
 function lossOfOthers({ n, writes = "" }: ClusterSettings, part: Part): string | undefined {
   const replicas = /^WAIT (\d+)$/.exec(writes)?.[1];
   const primary = `its primary's ${part.one} fails`;
-  // Redis may promote a replica that lacks the write, whatever WAIT has answered.
+  // Redis may promote a replica that is missing the write, regardless of what WAIT returned.
   if (replicas !== undefined) {
-    return `${severalFail(1 + Number(replicas), part)}, or a replica without them takes over`;
+    return (
+      `${severalFail(1 + Number(replicas), part)}, or a replica ` +
+      "that is missing those writes takes over"
+    );
   }
   if (["async", "local", "off"].includes(writes)) return `${primary}, or a replica takes over`;
   if (["on", "remote_write", "remote_apply"].includes(writes)) {
-    return `${primary}, and no synchronous replica has them`;
+    return `${primary}, and no synchronous replica has those writes`;
   }
   if (writes === "quorum" || writes === "LWT") return severalFail(majorityOf(n), part);
-  // A row does not tell how many replicas are in the data centre of the clients.
+  // A row does not record how many replicas are in the clients' data centre.
   if (writes === "LOCAL_QUORUM") return `most ${part.several} of a data centre fail at once`;
   return severalFail(countOf(writes, [n]), part);
 }
 
 /**
- * "yes" if every read asks a replica that has the last write, "no" if it may miss them all.
- * Undefined where replicas do not vote, and where nobody told.
+ * Returns "yes" if every read contacts a replica that has the last write, and "no" if a read may
+ * miss all such replicas. Returns undefined if the store uses no quorums, or if its guarantee is
+ * unknown.
  */
 export function overlapOf({ cluster, staleness }: Row): "yes" | "no" | undefined {
   if (cluster === undefined) return undefined;
@@ -67,15 +76,18 @@ export function overlapOf({ cluster, staleness }: Row): "yes" | "no" | undefined
   if (alwaysMeet !== undefined) return alwaysMeet ? "yes" : "no";
   const [r, w] = [waitedFor(cluster, "r"), waitedFor(cluster, "w")];
   if (r === undefined || w === undefined) return undefined;
-  // In a sloppy quorum only the answers of primaries are certain to overlap.
+  // In a sloppy quorum, only the responses of primary replicas are certain to overlap.
   return sloppy !== true && Math.max(r, pr) + Math.max(w, pw) > n ? "yes" : "no";
 }
 
-/** Replicas that must answer, in the data centre where that is fewest. */
+/**
+ * Returns the number of replicas that must respond. If that varies by data centre, returns the
+ * lowest.
+ */
 function waitedFor(cluster: ClusterSettings, of: "r" | "w"): number | undefined {
   const { n, conflicts, centres, replicas } = cluster;
   const { level = of === "r" ? cluster.readLevel : cluster.writeLevel } = cluster;
-  // Voters agree on each write of a linearizable keyspace.
+  // In a linearizable keyspace, a majority must agree on each write.
   if (conflicts === "linearizable") return majorityOf(n);
   if (cluster[of] !== undefined) return cluster[of];
   const isSplit = Object.keys(centres ?? {}).length > 1;
@@ -85,7 +97,11 @@ function waitedFor(cluster: ClusterSettings, of: "r" | "w"): number | undefined 
   return countOf(level ?? "", Object.values(replicas ?? { all: n }));
 }
 
-/** @param each replicas by data centre. */
+/**
+ * Returns the number of replicas that a consistency level waits for.
+ *
+ * @param each the number of replicas in each data centre
+ */
 function countOf(level: string, each: readonly number[]): number | undefined {
   const n = sumOf(each);
   const used = each.filter((count) => count > 0).map(majorityOf);

@@ -1,11 +1,11 @@
-// Decides whether a repeated result agrees with its original. Speeds belong to a machine, so it
-// compares the ratio of each pair of entries, then and now.
+// Decides whether a rerun agrees with its original result. Absolute speeds depend on the machine,
+// so the ratio within each pair of entries is compared instead.
 //
-//  1. Both results are ranked as their reports rank them, which gives two verdicts for each pair.
-//  2. A third ranking, of the value now divided by the value then, shows whether the ratio of a
-//     pair has changed significantly. Its error rate is shared by all pairs of all sets.
-//  3. Only such a change can make a pair disagree, so equal stores do that by chance in at most
-//     `DEFAULT_ERROR_RATE` of the repeats.
+//  1. Both results are ranked as in their reports, which gives two verdicts for each pair.
+//  2. A third ranking, of each new value divided by the original value, shows whether the ratio of
+//     a pair has changed significantly. Its error rate is shared by all pairs of all sets.
+//  3. Only such a change can make a pair disagree, so unchanged stores disagree by chance in at
+//     most `DEFAULT_ERROR_RATE` of reruns.
 
 import {
   type Agreement,
@@ -23,12 +23,12 @@ import { rank } from "./ranking.ts";
 
 /** Ratios differ between machines, so one that changes by less than this factor still agrees. */
 export const RATIO_CHANGE_MAX = 1.5;
-/** A result lists this many pairs, the most serious first, and counts the others. */
+/** A result lists this many pairs, the most serious first, and only counts the rest. */
 const PAIRS_LISTED_MAX = 25;
 
 type Entry = RepeatedSet["entries"][number];
 
-/** A result has one claim with this text, for programs that read only its claims. */
+/** A rerun's result includes one claim with this text, for programs that read only the claims. */
 export const AGREEMENT_CLAIM = "all pairs have the order and the ratio of the original";
 
 export const CLAIM_VERDICT_BY_OUTCOME: Readonly<Record<Outcome, ClaimVerdict>> = {
@@ -76,7 +76,8 @@ function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) 
   return common.flatMap((a, i) => {
     return common.slice(i + 1).flatMap((b) => {
       const [before, now] = [then.compare(a, b), today.compare(a, b)];
-      // Entries without two common repeats have no interval, and JSON has no infinity.
+      // Skipped, because with fewer than two common repeats the interval is infinite, which JSON
+      // cannot represent.
       if (Math.min(before.runs, now.runs) < 2) return [];
       const { verdict } = changes.compare(a, b);
       const outcome = classify(before, now, verdict === "better" || verdict === "worse");
@@ -92,7 +93,9 @@ function divideRuns({ before, now }: Entry): Map<number, number> {
   return new Map(common.map(([, value], i) => [i, value / before![i]![1]]));
 }
 
-/** Returns undefined if the original gives nothing to agree with. */
+/**
+ * Returns undefined if the original verdict was inconclusive and the ratio has not changed much.
+ */
 function classify(before: Comparison, now: Comparison, hasChanged: boolean): Outcome | undefined {
   const isFar = Math.max(now.ratio / before.ratio, before.ratio / now.ratio) > RATIO_CHANGE_MAX;
   const isSame = before.verdict === now.verdict;
@@ -112,7 +115,7 @@ function shorten({ verdict, ratio, interval, runsNeeded }: Comparison): Compared
   };
 }
 
-/** No measurement has more than five digits. */
+/** Rounds to five significant digits; no measurement is more precise than that. */
 export function roundValue(value: number): number {
   return Number(value.toPrecision(5));
 }
@@ -136,7 +139,7 @@ export function formatPairCells(pair: ComparedPair): string[] {
 export function formatCounts({ counts }: Pick<Agreement, "counts">): string {
   const verbs = {
     disagrees: ["disagrees", "disagree"],
-    changed: ["has another ratio", "have another ratio"],
+    changed: ["has a different ratio", "have a different ratio"],
     inconclusive: ["is inconclusive", "are inconclusive"],
     agrees: ["agrees", "agree"],
   };
@@ -154,7 +157,7 @@ function countPairs(counts: Agreement["counts"]): number {
 
 const CONCLUSIONS: Readonly<Record<Outcome, string>> = {
   disagrees: "The repeat disagrees with the original",
-  changed: "The repeat finds other ratios than the original",
+  changed: "The repeat found different ratios than the original",
   inconclusive: "The repeat is inconclusive",
   agrees: "The compared pairs agree with the original",
 };
@@ -168,10 +171,10 @@ export function describeAgreement(agreement: Agreement): string[] {
       : `${CONCLUSIONS[outcome]} (${formatCounts(agreement)}).`,
   ];
   if (countPairs(counts) > pairs.length) {
-    lines.push(`The table has the ${pairs.length} most serious pairs.`);
+    lines.push(`The table shows the ${pairs.length} most serious pairs.`);
   }
   const open = pairs.filter((pair) => pair.outcome === "inconclusive").map(({ now }) => now);
-  if (open.length > 0) lines.push(`For the inconclusive pairs ${describeRunsNeeded(open)}.`);
+  if (open.length > 0) lines.push(`For the inconclusive pairs, ${describeRunsNeeded(open)}.`);
   if (pairs.length > 0) {
     const ratio = `its ratio changed by a factor of at most ${RATIO_CHANGE_MAX}`;
     lines.push(`A pair agrees if its verdict is the same and ${ratio}.`);

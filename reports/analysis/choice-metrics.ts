@@ -1,23 +1,23 @@
-// The metrics of an engine in a choice, as the columns of its tables.
+// Defines the metric columns of the tables in which `choose` compares engines.
 
 import type { ChoiceRow } from "../model/choice.ts";
 import { formatRate } from "../text/format.ts";
 import { findMetric, formatMetric, type Metric } from "./metrics.ts";
 
 export interface ChoiceFigure {
-  /** In as many lines as keep its column narrow. */
+  /** The title, split into lines to keep the column narrow. */
   readonly title: readonly string[];
   readonly read: (row: ChoiceRow) => number | undefined;
   readonly format: (value: number) => string;
-  /** Its entry in the table of metrics, by which `--need` names it. */
+  /** The corresponding entry in `METRICS`, whose name `--need` uses. */
   readonly metric?: Metric;
-  /** Whether a row makes the column worth its room; by default each that has the figure does. */
+  /** Whether a row justifies showing the column. By default, any row with a value does. */
   readonly isTelling?: (row: ChoiceRow) => boolean;
 }
 
-/** A smaller difference is not worth a column. */
+/** The rate without compactions gets a column only if it is higher by more than this fraction. */
 const WORTH = 0.02;
-/** A line of a title has up to nine characters, or one longer word. */
+/** Matches one line of a title: up to nine characters, or one longer word. */
 const TITLE_LINE = /\S.{0,8}(?= |$)|\S+/g;
 
 /** @param read returns the value in the unit of the metric */
@@ -27,7 +27,7 @@ function defineColumn(name: string, read: ChoiceFigure["read"]): ChoiceFigure {
   return { title: metric.title.match(TITLE_LINE)!, metric, read, format };
 }
 
-/** Those that most readers ask for come first: a phone shows three or four. */
+/** The most important columns come first, because a phone screen shows only three or four. */
 const FIGURES: readonly ChoiceFigure[] = [
   { title: ["Operations/s"], read: (row) => row.opsPerSec, format: formatRate },
   defineColumn("memory", (row) => row.peakMemoryBytes),
@@ -44,7 +44,7 @@ const FIGURES: readonly ChoiceFigure[] = [
   {
     ...defineColumn("deviceBytesReadPerOperation", readPerOperation),
     title: ["Read from", "device per", "operation"],
-    // Less than half a byte is shown as none.
+    // Less than half a byte would be displayed as 0.
     isTelling: (row) => (readPerOperation(row) ?? 0) >= 0.5,
   },
   defineColumn("deviceWriteAmplification", (row) => row.writeAmplification),
@@ -57,15 +57,15 @@ function readPerOperation({ deviceBytesRead, operations = 0 }: ChoiceRow): numbe
     : deviceBytesRead / operations;
 }
 
-/** Whether these rows were asked to keep a limit of the figure. */
+/** Whether any requirement of these rows sets a limit on the column's metric. */
 export function isInQuestion({ metric }: ChoiceFigure, rows: readonly ChoiceRow[]): boolean {
   const wishes = rows.flatMap(({ wishes = [] }) => wishes.map(({ wish }) => wish));
-  // Without its spaces, `read p99` is the name `readP99`.
+  // Removing the spaces and the limit turns `read p99 < 5 ms` into the metric name `readp99`.
   const named = wishes.map((wish) => findMetric(wish.replace(/\s+|[<>].*/g, "")));
   return metric !== undefined && named.includes(metric);
 }
 
-/** Those that tell something about some row. */
+/** Returns the columns that are informative for at least one row. */
 export function figuresIn(rows: readonly ChoiceRow[]): ChoiceFigure[] {
   return FIGURES.filter(({ read, isTelling = (row) => read(row) !== undefined }) => {
     return rows.some(isTelling);

@@ -1,19 +1,24 @@
-// What the verdicts of all claims of a result amount to.
+// Combines the verdicts on the claims of a result.
 
 import type { ClaimVerdict, JudgedClaim } from "../model/claims.ts";
 
-/** A claim that failed before, too, agrees with the result that is repeated. */
+/** Whether a claim failed in both the original result and the rerun, which counts as agreement. */
 export function failsAgain({ verdict, before }: JudgedClaim): boolean {
   return verdict === "fails" && before === verdict;
 }
 
-/** The verdicts that count for the exit code. */
+/**
+ * Returns the verdicts that count for the exit code. Machine-dependent claims (`holds: here`) and
+ * claims that also failed in the original result do not count.
+ */
 export function countedVerdicts(claims: readonly JudgedClaim[]): ClaimVerdict[] {
   const counted = claims.filter((claim) => claim.holds === undefined && !failsAgain(claim));
   return counted.map(({ verdict }) => verdict);
 }
 
-/** Whether a repetition has found what the result before it has; `holds` if it agrees. */
+/**
+ * Returns whether a rerun reproduces the verdicts of the original result: `holds` if they agree.
+ */
 export function countedRepeat(claims: readonly JudgedClaim[]): ClaimVerdict {
   const verdicts = claims.map(({ verdict, before }) => {
     if (verdict === "undecided" || before !== "fails") return verdict;

@@ -19,14 +19,18 @@ import {
   type Variance,
 } from "./noise.ts";
 
-/** The probability that any verdict of one question is wrong, unless a command chooses another. */
+/**
+ * The probability that any verdict in one set of comparisons is wrong, unless a command overrides
+ * it.
+ */
 export const DEFAULT_ERROR_RATE = 0.05;
 /** Entries that differ by less than this fraction are equivalent. */
 export const DEFAULT_MARGIN = 0.05;
 
 /**
- * Stored claims and choices record this as `method`; without it they are of version 1. A change
- * that can alter a verdict raises it, and `publish` checks each verdict by its own version.
+ * Stored claims and choices record this as `method`; if that field is absent, the version is 1.
+ * Increase it for any change that can alter a verdict. `publish` checks each verdict with the
+ * version that produced it.
  */
 export const METHOD_VERSION = 2;
 
@@ -37,31 +41,36 @@ export type Interval = readonly [low: number, high: number];
 export interface EstimateOptions {
   /** The probability that the interval misses the true value. Default: `DEFAULT_ERROR_RATE`. */
   readonly errorRate?: number;
-  /** The variation of all entries of the experiment. By default only the given samples count. */
+  /**
+   * The variance pooled over all entries of the experiment. By default, only the given samples are
+   * used.
+   */
   readonly noise?: Noise;
 }
 
 export interface CompareOptions extends EstimateOptions {
   /** Which values are better. Default: `higher`. */
   readonly better?: Direction;
-  /** A fraction from 0. Default: `DEFAULT_MARGIN`. */
+  /** The equivalence margin, as a non-negative fraction. Default: `DEFAULT_MARGIN`. */
   readonly margin?: number;
 }
 
 export interface Comparison {
   /**
    * `better` and `worse`: the interval excludes 1, and the ratio is outside the margin.
-   * `equivalent`: the whole interval is within the margin. `inconclusive`: anything else.
+   * `equivalent`: the entire interval is within the margin. `inconclusive`: anything else.
    */
   readonly verdict: Verdict;
   /** A / B. It is NaN without a common repeat, and infinite if only B is always zero. */
   readonly ratio: number;
-  /** The confidence interval of the ratio is [0, Infinity] with fewer than two pairs of runs. */
+  /**
+   * The confidence interval of the ratio. It is [0, Infinity] with fewer than two pairs of runs.
+   */
   readonly interval: Interval;
   /** The number of repeats that both entries have. */
   readonly runs: number;
   /**
-   * The number of runs of each that would probably decide an inconclusive comparison, at most
+   * The number of runs per entry that would probably decide an inconclusive comparison, at most
    * `RUNS_NEEDED_MAX`. It is absent with fewer than two pairs of runs.
    */
   readonly runsNeeded?: number;
@@ -76,7 +85,8 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
   const right = repeats.map((repeat) => b.get(repeat)!);
   const runs = repeats.length;
   const hasZero = !hasLogarithms(left) || !hasLogarithms(right);
-  // Relative differences stand in for the logarithms when the number of runs is planned.
+  // With zeros, relative differences replace the logarithms when estimating the number of runs
+  // needed.
   const scale = (mean(left) + mean(right)) / 2 || 1;
   const logs = left.map((value, i) => {
     return hasZero ? (value - right[i]!) / scale : Math.log(value / right[i]!);
@@ -115,14 +125,14 @@ function classify(
 }
 
 /**
- * Returns the interval of the true value of one entry, for a comparison with a number. It is
- * [0, Infinity] for fewer than two runs.
+ * Returns the confidence interval of one entry's true value, for comparison with a fixed limit. It
+ * is [0, Infinity] for fewer than two runs.
  */
 export function estimateInterval(samples: Samples, options: EstimateOptions = {}): Interval {
   const { errorRate = DEFAULT_ERROR_RATE, noise } = options;
   const values = [...samples.values()];
   if (values.length < 2) return UNKNOWN;
-  // The logarithm and its inverse would turn a value that equals its limit into one beside it.
+  // Rounding in log and exp could move a value that exactly equals its limit slightly past it.
   if (values.every((value) => value === values[0])) return [values[0]!, values[0]!];
   const hasZero = !hasLogarithms(values);
   const scaled = hasZero ? values : values.map(Math.log);
@@ -136,9 +146,10 @@ export function estimateInterval(samples: Samples, options: EstimateOptions = {}
 }
 
 /**
- * A few runs say little about their variance, so the one pooled over the experiment counts half,
- * and doubles the degrees of freedom. It never lowers the variance: with pooling alone, one store
- * that varies five times as much as six others makes false winners nine times as frequent.
+ * Estimates the variance. A few runs give a poor estimate, so it is averaged with the variance
+ * pooled over the experiment, which doubles the degrees of freedom. Pooling never lowers the
+ * variance: with the pooled variance alone, one store that varies five times as much as six others
+ * would make false winners nine times as frequent.
  */
 function estimateVariance(values: readonly number[], pooled: Variance | undefined): Variance {
   const own = sampleVariance(values);
@@ -169,7 +180,7 @@ function findFiellerInterval(a: number[], b: number[], errorRate: number): Inter
   const linear = meanA * meanB - scale * sum(a, b);
   const constant = meanA ** 2 - scale * sum(a, a);
   const root = Math.sqrt(Math.max(0, linear ** 2 - square * constant));
-  // An end exists only if the mean that it divides by differs significantly from zero.
+  // Each bound exists only if the mean in its denominator differs significantly from zero.
   return [
     constant > 0 ? constant / Math.max(0, linear + root) : 0,
     square > 0 ? Math.max(0, linear + root) / square : Number.POSITIVE_INFINITY,
@@ -180,21 +191,21 @@ function findFiellerInterval(a: number[], b: number[], errorRate: number): Inter
 export const RUNS_NEEDED_MAX = 100;
 
 interface PlannedComparison {
-  /** The true ratio that shall be found, above 1. */
+  /** The true ratio to detect, above 1. */
   readonly ratio: number;
   /** The standard deviation of the logarithm of one run; 0.05 is about 5 %. */
   readonly deviation: number;
   readonly errorRate: number;
   /** The number of entries whose variance is pooled. Default: 2. */
   readonly entries?: number;
-  /** The share of the experiments that shall find the ratio. Default: 0.8. */
+  /** The statistical power: the probability of detecting the ratio. Default: 0.8. */
   readonly power?: number;
-  /** Inclusive limits of the answer. Defaults: 2 and `RUNS_NEEDED_MAX`. */
+  /** The inclusive bounds of the result. Defaults: 2 and `RUNS_NEEDED_MAX`. */
   readonly runsMin?: number;
   readonly runsMax?: number;
 }
 
-/** Returns the number of runs of each entry with which `compare` finds a true ratio. */
+/** Returns the number of runs per entry that `compare` needs to detect the given true ratio. */
 export function countRunsNeeded(planned: PlannedComparison): number {
   const { ratio, deviation, errorRate, entries = 2, power = 0.8 } = planned;
   const { runsMin = 2, runsMax = RUNS_NEEDED_MAX } = planned;

@@ -1,4 +1,4 @@
-// The words for a comparison, so that all outputs state a verdict in the same way.
+// Formats comparisons as text, so that all outputs state a verdict in the same way.
 
 import { formatDigits } from "../text/format.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "./compare.ts";
@@ -10,9 +10,10 @@ export function formatInterval({ interval: [low, high] }: Pick<Comparison, "inte
 }
 
 /**
- * Returns what would decide inconclusive comparisons: `about 12 runs of each would decide`.
+ * Describes how many runs would decide inconclusive comparisons, such as `about 12 runs of each
+ * would decide`.
  *
- * @param noun what the command calls its runs, in the plural.
+ * @param noun the command's term for its runs, in the plural
  */
 export function describeRunsNeeded(
   comparisons: readonly Pick<Comparison, "runsNeeded">[],
@@ -30,7 +31,7 @@ export const EQUIVALENT = `equivalent (within ${100 * DEFAULT_MARGIN} %)`;
 /**
  * Returns `2.04 times lmdb (95 % interval: 1.98 to 2.10)` for the default error rate.
  *
- * @param object what follows the word "times".
+ * @param object the text that follows the word "times"
  */
 export function describeRatio(comparison: Comparison, object: string): string {
   const { ratio } = comparison;
@@ -39,7 +40,10 @@ export function describeRatio(comparison: Comparison, object: string): string {
   return `${times} times ${object} (${confidence} % interval: ${formatInterval(comparison)})`;
 }
 
-/** Returns the verdict at the default margin for a table, with the runs that would decide. */
+/**
+ * Returns the verdict at the default margin for a table cell. An inconclusive verdict includes the
+ * number of runs needed.
+ */
 export function describeVerdict(comparison: Comparison): string {
   const { verdict } = comparison;
   if (verdict === "equivalent") return EQUIVALENT;

@@ -1,4 +1,5 @@
-// Rows that measured nothing: what was computed instead, and how its figures are written.
+// Describes and formats rows whose values were computed or simulated instead of measured. Such a
+// row stores its values by metric name in the field `figures`.
 
 import type { Result, Row } from "../model/result.ts";
 import { formatDigits } from "../text/format.ts";
@@ -12,39 +13,48 @@ interface Figure {
 }
 
 interface Computation {
-  /** How its figures come about, which its rows have as their engine. */
+  /** How the values are produced. Rows store this in their `engine` field. */
   readonly how: "computed" | "simulated";
   readonly title: string;
   readonly figures: Readonly<Record<string, Figure>>;
 }
 
 const PLACEMENT = {
-  spread: { unit: "share", text: "standard deviation of the nodes' shares of the ring / mean" },
-  efficiency: { unit: "share", text: "mean load / load of the busiest node, with replicas" },
+  spread: {
+    unit: "share",
+    text: "standard deviation / mean of the fraction of the ring that each node owns",
+  },
+  efficiency: { unit: "share", text: "mean load / load of the busiest node, including replicas" },
 } as const;
 
 const DETECTION = {
   falseSuspicions: {
     unit: "share",
-    text: "probes of live members without an answer, by member and period",
+    text: "unanswered probes of live members, per member and protocol period",
   },
-  falseDeaths: { unit: "share", text: "those after which the member was declared dead" },
-  firstPing: { unit: "periods", text: "protocol periods until somebody pings a stopped member" },
-  firstSuspicion: { unit: "periods", text: "time until somebody suspects it, in periods" },
+  falseDeaths: { unit: "share", text: "false suspicions after which the member was declared dead" },
+  firstPing: { unit: "periods", text: "protocol periods until a stopped member is first pinged" },
+  firstSuspicion: {
+    unit: "periods",
+    text: "protocol periods until a stopped member is first suspected",
+  },
 } as const;
 
 const STALENESS = {
-  staleAtOnce: { unit: "share", text: "reads that miss a write acknowledged as they begin" },
+  staleAtOnce: {
+    unit: "share",
+    text: "reads that miss a write that was acknowledged just as they began",
+  },
 } as const;
 
-/** By the name of their settings, which their rows have as their benchmark. */
+/** The computations by the name of their settings, which rows store in their `benchmark` field. */
 export const COMPUTATIONS = {
   placement: { how: "computed", title: "Placement of keys on nodes", figures: PLACEMENT },
   detection: { how: "simulated", title: "Failure detection", figures: DETECTION },
-  staleness: { how: "computed", title: "Staleness by the model of PBS", figures: STALENESS },
+  staleness: { how: "computed", title: "Staleness predicted by the PBS model", figures: STALENESS },
 } as const satisfies Readonly<Record<string, Computation>>;
 
-/** Undefined for what was measured. */
+/** Returns the computation that produced a row, or undefined for a measured row. */
 export function computationOf(engine: unknown, benchmark: unknown): Computation | undefined {
   const all: Readonly<Record<string, Computation>> = COMPUTATIONS;
   const name = String(benchmark);
@@ -56,7 +66,7 @@ const FORMATS: Readonly<Record<ComputedUnit, (value: number) => string>> = {
   periods: formatDigits,
 };
 
-/** `spread 31.6 %, efficiency 72.1 %` */
+/** Formats the computed values of a row, such as `spread 31.6 %, efficiency 72.1 %`. */
 export function figuresText({ engine, benchmark, figures = {} }: Row): string {
   const units = computationOf(engine, benchmark)?.figures;
   return Object.entries(figures)
@@ -68,18 +78,18 @@ function formatOf(figure: Figure | undefined): (value: number) => string {
   return FORMATS[figure?.unit ?? "periods"];
 }
 
-/** The result with its measured rows alone, and those that failed. */
+/** Returns the result without its computed rows. Measured and failed rows remain. */
 export function measuredOf(result: Result): Result {
   return { ...result, rows: result.rows.filter(({ figures }) => figures === undefined) };
 }
 
-/** A table for each computation of a result, with a row for each setting. */
+/** The table for one computation of a result, with a row for each setting. */
 export interface ComputedTable {
-  /** `Placement of keys on nodes: computed, not measured` */
+  /** For example, `Placement of keys on nodes: computed, not measured`. */
   readonly title: string;
   readonly head: readonly string[];
   readonly rows: readonly (readonly string[])[];
-  /** What the figures mean. */
+  /** The meaning of each metric. */
   readonly legend: readonly string[];
 }
 
@@ -106,7 +116,7 @@ function tableOf(rows: readonly Row[]): ComputedTable {
   };
 }
 
-/** The median over the runs, and their range. */
+/** Formats the median over the runs, and their range. */
 function rangeText(rows: readonly Row[], name: string, format: (value: number) => string): string {
   const found = spread(rows.map(({ figures }) => figures?.[name]));
   if (found === undefined) return "";

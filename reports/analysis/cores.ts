@@ -1,9 +1,10 @@
-// What more cores bring: how the throughput of a store grows with the threads or processes that
-// send the load.
+// Analyses core scaling: how the throughput of a store grows with the number of threads or
+// processes that generate the load.
 //
-//  1. Groups that differ in the number of cores alone are one Scaling.
-//  2. A run that was too short says nothing of it: threads compile their code while it lasts.
-//  3. Otherwise the groups are ranked like those of a comparison set.
+//  1. Groups that differ only in the number of cores form one `Scaling`.
+//  2. Runs that are too short are not compared, because JIT compilation in each thread dominates
+//     them.
+//  3. The other groups are ranked in the same way as those of a comparison set.
 
 import type { Comparison } from "./compare.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
@@ -18,17 +19,20 @@ import { isShort } from "./latencies.ts";
 import { SETTLED_OPS_PER_SEC } from "./metrics.ts";
 import { chooseRankingMetric, RANKING_RUNS_MIN, rankGroups, unrankable } from "./verdict.ts";
 
-/** One store under one load, from several numbers of cores. */
+/** One store under one workload, measured with several numbers of cores. */
 interface Scaling {
   readonly benchmark: string;
   readonly store: string;
-  /** Conditions that its other scalings do not share, as ", 8 clients"; "" if there are none. */
+  /**
+   * The conditions that distinguish this scaling from others of the same store and benchmark, such
+   * as ", 8 clients". Empty if there are none.
+   */
   readonly apart: string;
-  /** From the fewest cores; at least two. */
+  /** At least two groups, in ascending order of cores. */
   readonly groups: readonly Group[];
 }
 
-/** Step 1. */
+/** Collects the groups that differ only in the number of cores. */
 function scalingsOf(sets: readonly ComparisonSet[]): Scaling[] {
   const all = sets.flatMap(({ machine, groups }) => {
     return groups.flatMap((group) => {
@@ -62,7 +66,7 @@ function coresOf(group: Group): number {
   return group.rows[0]!.cores!;
 }
 
-/** Whether a group has a run of which step 2 holds. */
+/** Whether a group has a run that is too short to show the effect of more cores. */
 export function isTooShort({ rows }: Group): boolean {
   return rows.some((row) => row.cores !== undefined && isShort(row));
 }
@@ -76,7 +80,10 @@ function wordsOf({ rows }: Group): string[] {
   return conditionsOf({ ...rows[0]!, cores: undefined });
 }
 
-/** Sentences that say what more cores bring, and of which stores the runs cannot tell. */
+/**
+ * Returns sentences that describe the effect of more cores, and list the stores for which it is
+ * inconclusive.
+ */
 export function coresLines(sets: readonly ComparisonSet[]): string[] {
   const decided: string[] = [];
   const short = new Set<string>();
@@ -84,7 +91,7 @@ export function coresLines(sets: readonly ComparisonSet[]): string[] {
   const equivalent: string[] = [];
   const inconclusive = new Map<string, Comparison>();
   for (const { benchmark, store, apart, groups } of scalingsOf(sets)) {
-    // With a given rate, the throughput is that rate.
+    // In an open loop, the throughput is simply the offered rate.
     if (groups[0]!.rows[0]!.loop.kind === "open") continue;
     const metric = chooseRankingMetric({ open: false, groups });
     const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
@@ -95,7 +102,7 @@ export function coresLines(sets: readonly ComparisonSet[]): string[] {
       const both = [fewest!, more];
       const comparison = compare(more, fewest!);
       const base = coresOf(fewest!) === 1 ? "one" : coresOf(fewest!);
-      const pair = `${name} (${coresOf(more)} cores against ${base})`;
+      const pair = `${name} (${coresOf(more)} cores versus ${base})`;
       if (both.some(isTooShort)) short.add(name);
       else if (both.some(({ rows }) => rows.length < RANKING_RUNS_MIN)) few.add(name);
       else if (comparison.verdict === "equivalent") equivalent.push(pair);
@@ -115,8 +122,15 @@ export function coresLines(sets: readonly ComparisonSet[]): string[] {
     ...decided,
     ...line(equivalent, `The rate with more cores is ${EQUIVALENT}`),
     ...line(inconclusive.keys(), `The effect of more cores is inconclusive; ${needed}`),
-    ...line(few, `What more cores bring takes ${RANKING_RUNS_MIN} runs of each to tell`),
-    ...line(short, "Too short to tell what more cores bring, ask for more operations or records"),
+    ...line(
+      few,
+      `At least ${RANKING_RUNS_MIN} runs per core count are ` +
+        "needed to show the effect of more cores",
+    ),
+    ...line(
+      short,
+      "The runs are too short to show the effect of more cores; use more operations or records",
+    ),
   ];
 }
 

@@ -1,5 +1,5 @@
-// What a row cost its machine, per operation that succeeded where that makes rows comparable. A
-// figure is absent when one that it is made of is.
+// Computes the resource costs of a row, per successful operation where that makes rows comparable.
+// A metric is undefined if any of its inputs is missing.
 
 import type { Row } from "../model/result.ts";
 import { succeededOf } from "./latencies.ts";
@@ -10,14 +10,14 @@ export interface CostFigures {
   readonly peakSharedBytes: number | undefined;
   readonly deviceBytesReadPerOperation: number | undefined;
   readonly deviceBytesWrittenPerOperation: number | undefined;
-  /** Bytes written to the device over bytes that users wrote. */
+  /** Bytes written to the device, divided by the bytes that the workload wrote. */
   readonly deviceWriteAmplification: number | undefined;
 }
 
 export function costFigures({ costs, operations = 0, errors = 0 }: Partial<Row>): CostFigures {
   const succeeded = succeededOf({ operations, errors });
   return {
-    // The time of other processes is counted in ticks, and a short run may see none.
+    // The CPU time of other processes is counted in clock ticks, so a short run may report 0.
     cpuNsPerOperation: costs?.cpuNs === 0 ? undefined : ratio(costs?.cpuNs, succeeded),
     peakAnonymousBytes: costs?.peakAnonymousBytes,
     peakSharedBytes: costs?.peakSharedBytes,

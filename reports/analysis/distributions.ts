@@ -1,10 +1,10 @@
-// The distributions behind comparisons and the tests of the gate: normal, and Student's t.
+// The probability distributions that comparisons and the gate's tests use: normal and Student's t.
 
 const HALF_LOG_TWO_PI = Math.log(2 * Math.PI) / 2;
 
 /**
  * Probability that a standard normal variable is below `z`: the series of Marsaglia (Journal of
- * Statistical Software 11/4, 2004), exact to about 15 decimals.
+ * Statistical Software 11/4, 2004), accurate to about 15 decimals.
  */
 export function normalBelow(z: number): number {
   if (z < -8) return 0;
@@ -23,7 +23,7 @@ const P_MIN = 1e-15;
 
 /**
  * Two-sided p of a t statistic: the finite sums for integer degrees of freedom of Abramowitz and
- * Stegun, Handbook of Mathematical Functions, 26.7.3 and 4.
+ * Stegun, Handbook of Mathematical Functions, 26.7.3 and 26.7.4.
  */
 export function twoSidedP(t: number, degreesOfFreedom: number): number {
   const angle = Math.atan(Math.abs(t) / Math.sqrt(degreesOfFreedom));
@@ -39,19 +39,20 @@ export function twoSidedP(t: number, degreesOfFreedom: number): number {
   return Math.max(P_MIN, 1 - within);
 }
 
-/** The t that is exceeded, in either direction, with this probability. */
+/** Returns the two-sided critical value of t: the value that |t| exceeds with this probability. */
 export function quantileOfT(probability: number, degreesOfFreedom: number): number {
   return findQuantile(probability, degreesOfFreedom, (t) => twoSidedP(t, degreesOfFreedom));
 }
 
-/** The same for a standard normal variable: 1.96 for 0.05. */
+/** Returns the two-sided critical value of the standard normal distribution: 1.96 for 0.05. */
 export function quantileOfNormal(probability: number): number {
   return findQuantile(probability, Number.POSITIVE_INFINITY, (z) => 2 * normalBelow(-z));
 }
 
 /**
- * A ranking needs the same quantiles for each of its pairs, and a bisection has 60 steps. The keys
- * are the probability and then the degrees of freedom, since formatting them as one is slow.
+ * Caches quantiles, because a ranking needs the same ones for each pair and a bisection takes 60
+ * steps. The maps are nested, by probability and then degrees of freedom, because building a
+ * combined string key is slow.
  */
 const quantiles = new Map<number, Map<number, number>>();
 

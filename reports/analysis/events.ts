@@ -1,25 +1,25 @@
 // Bounds the number of events of a row: short events are merged, long ones are kept.
 //
 // Steps:
-//  1. Time is cut into slots whose width is a power of two of milliseconds, so that merged events
-//     can be merged again.
+//  1. Time is divided into slots whose width in milliseconds is a power of two, so that merged
+//     events can be merged again.
 //  2. Events of one kind that begin in the same slot and last at most one slot become one event,
-//     from the first begin to the last end, with their number and the sums of time and bytes.
+//     from the first start to the last end, with their count and their total time and bytes.
 //  3. While there are still too many events, the slots are made twice as wide.
 //
-// An event that had not ended is kept as it is.
+// Unfinished events are never merged.
 
 import type { RowEvent } from "../model/result.ts";
 
-/** Milliseconds spent within an event; undefined when it had not ended. */
+/** Returns the milliseconds spent within an event, or undefined if it is unfinished. */
 export function busyMsOf(event: RowEvent): number | undefined {
   if (event.busyMs !== undefined) return event.busyMs;
   return event.endMs === undefined ? undefined : event.endMs - event.startMs;
 }
 
 /**
- * Returns at most `countMax` events, sorted by start. More remain only where merging cannot go
- * further: one event per kind, and the events that had not ended.
+ * Returns at most `countMax` events, sorted by start. The limit is exceeded only if nothing more
+ * can be merged: one event per kind and all unfinished events always remain.
  */
 export function mergeEvents(events: readonly RowEvent[], countMax: number): RowEvent[] {
   let merged = [...events].sort((a, b) => a.startMs - b.startMs);

@@ -1,10 +1,14 @@
-// Groups rows into repeats, and repeats into sets that may be compared.
+// Groups rows into repeats, and the groups into sets that may be compared.
 //
-//  1. Each result gets a label; its rows belong to subjects.
-//  2. Rows of one subject that differ only in the run number are the repeats of one Group.
-//  3. Groups of equal benchmark, conditions and hardware are one ComparisonSet. Nothing is ever
-//     compared across sets.
-//  4. A failed run is not among the rows of any group, nor is one that computed its figures.
+//  1. Each result gets a label, and each of its rows is assigned to a `Subject` (an engine with its
+//     settings).
+//  2. Rows of one subject that differ only in the run number are the repeats of one `Group`.
+//  3. Groups with the same benchmark, conditions and hardware form one `ComparisonSet`. Nothing is
+//     ever compared across sets.
+//  4. Failed runs and rows with computed values are not among the `rows` of any group.
+//
+// The texts of conditions, subject names and set titles are stored in baselines and histories and
+// compared there, so their wording must not change.
 
 import type { ClusterSettings, Environment, Loop, Result, Row, RowFault } from "../model/result.ts";
 import { assignSlots } from "../page/palette.ts";
@@ -22,18 +26,21 @@ export interface Group {
   readonly subject: Subject;
   readonly engineVersion: string;
   readonly rows: readonly Row[];
-  /** The repeats that failed. They have no values, but make those of the others unusable. */
+  /**
+   * The repeats that failed. They have no values, and they make the values of the other repeats
+   * unusable.
+   */
   readonly failed: readonly Row[];
 }
 
-/** Groups whose figures may be compared. */
+/** Groups whose values may be compared with each other. */
 export interface ComparisonSet {
   /** Anchor in the page: `set-1`, `set-2`, ... */
   readonly id: string;
   /** The benchmark, and whatever distinguishes this set from others of the same benchmark. */
   readonly title: string;
   readonly benchmark: string;
-  /** Durability, clients, records and load, in words. */
+  /** The durability, clients, records and load, as text. */
   readonly conditions: string;
   readonly open: boolean;
   /** Key of the machine; sets with equal keys may be compared. */
@@ -41,12 +48,12 @@ export interface ComparisonSet {
   readonly groups: readonly Group[];
 }
 
-/** Median and range of a figure over repeats. */
+/** The median and range of a metric over repeats. */
 export interface Spread {
   readonly median: number;
   readonly min: number;
   readonly max: number;
-  /** Number of repeats that have the figure; at least 1. */
+  /** The number of repeats that have a value; at least 1. */
   readonly count: number;
 }
 
@@ -72,7 +79,10 @@ export function medianRun(group: Group): Row {
   return sorted[(sorted.length - 1) >> 1]!;
 }
 
-/** Returns the given labels, else title and start of each result, numbered where they are equal. */
+/**
+ * Returns a label for each result: the given one, or else its title and start time. Duplicates are
+ * numbered.
+ */
 export function labelResults(results: readonly Result[], given: readonly string[] = []): string[] {
   const labels = results.map(
     (result, i) => given[i] ?? `${result.title}, ${formatInstant(result.startedAt)}`,
@@ -143,7 +153,10 @@ function toGroup(found: { subject: Subject; rows: Row[] }, failed: readonly Row[
   };
 }
 
-/** A run that failed before it was measured lacks some conditions, but it has its factors. */
+/**
+ * Whether a failed row is a repeat of another row. A run that failed before measuring is missing
+ * some conditions, so it is matched by its factors.
+ */
 function isFailedRepeat(row: Row, of: Row): boolean {
   const hasSameFactors = wordsOf(row.factors) === wordsOf(of.factors);
   const completed = row.operations === 0 && hasSameFactors ? { ...of, ...row } : row;
@@ -171,9 +184,12 @@ function toSet(
   };
 }
 
-/** What differs among the sets of one benchmark, and so belongs into their titles. */
+/**
+ * The properties that differ among the sets of one benchmark, and are therefore shown in their
+ * titles.
+ */
 interface Differences {
-  /** By the index in `conditionsOf`. */
+  /** Whether each condition differs, indexed like the result of `conditionsOf`. */
   readonly conditions: readonly boolean[];
   readonly machine: boolean;
 }
@@ -188,21 +204,25 @@ function differences(
   };
 }
 
-/** Key of the hardware and system: figures are compared only between machines with equal keys. */
+/**
+ * Returns a key for the hardware and system. Values are compared only between machines with equal
+ * keys.
+ */
 export function machineKey(environment: Environment): string {
   const { cpuModel, cores, memoryBytes, platform, fileSystem } = environment;
-  // The kernel reserves a varying amount at each boot, so memory is compared in whole GiB.
+  // The kernel reserves a varying amount at each boot, so memory is rounded to GiB.
   const memoryGiB = Math.round(memoryBytes / 1024 ** 3);
   return JSON.stringify([cpuModel, cores, memoryGiB, platform, fileSystem ?? null]);
 }
 
 /**
- * The unit of comparison: an engine of a result or, where one engine was measured in clusters with
- * several settings, each of these settings. A subject keeps its name and colour in all of a report.
+ * The unit of comparison: an engine within a result. If an engine was measured in clusters with
+ * several settings, each setting is a subject. A subject keeps its name and colour throughout a
+ * report.
  *
- *  1. Cluster settings are named by short words (`n3 r1 w2`), and only those that differ between
- *     the rows of the engine.
- *  2. A factor of an experiment that shows in no other field adds one more word, since rows that
+ *  1. Cluster settings appear in the name as short labels (`n3 r1 w2`), but only if they differ
+ *     between the rows of the engine.
+ *  2. An experiment factor that appears in no other field adds another label, because rows that
  *     differ in it are not repeats of each other.
  */
 export interface Subject {
@@ -217,7 +237,7 @@ export interface Subject {
   readonly rows: ReadonlySet<Row>;
 }
 
-/** Name of the engine that answers immediately without storing anything. */
+/** Name of the engine that responds immediately without storing anything. */
 const NULL_ENGINE = "null";
 
 /** Whether a subject measures the harness itself, the upper bound of what can be measured. */
@@ -226,7 +246,10 @@ export function measuresHarness(subject: Subject): boolean {
   return subject.engine.split(" ")[0] === NULL_ENGINE;
 }
 
-/** The subjects of all results, by first appearance of engine and setting, then by result. */
+/**
+ * Lists the subjects of all results, ordered by first appearance of engine and setting, then by
+ * result.
+ */
 export function subjectsOf(results: readonly Result[], labels: readonly string[]): Subject[] {
   const nameOf = storeNames(results);
   const found = results.flatMap((result, resultIndex) => {
@@ -250,12 +273,15 @@ export function subjectsOf(results: readonly Result[], labels: readonly string[]
   return subjects.sort((a, b) => stores.get(a.store)! - stores.get(b.store)!);
 }
 
-/** By index, whether the texts differ; there is at least one list, and all have equal lengths. */
+/**
+ * Returns, for each index, whether the lists differ there. Requires at least one list, and all
+ * lists must have the same length.
+ */
 export function differing(lists: readonly (readonly string[])[]): boolean[] {
   return lists[0]!.map((text, i) => lists.some((other) => other[i] !== text));
 }
 
-/** What tells the runs of an engine and a benchmark apart, besides their numbers. */
+/** What distinguishes the runs of one engine and benchmark, apart from their run numbers. */
 export interface Setting {
   /** The engine, and those of its settings that differ: `lsm r1 w2`. */
   readonly setting: string;
@@ -275,12 +301,16 @@ export function settingsOf(results: readonly Result[]): (row: Row) => Setting {
   return (row) => {
     const differs = apart.get(row.benchmark)!;
     const words = conditionsOf(row).filter((text, i) => text !== "" && differs[i]);
-    // Programs and file names want plain spaces.
+    // Narrow no-break spaces become plain spaces, because this text is used by programs and in file
+    // names.
     return { setting: nameOf(row), conditions: words.join(", ").replaceAll("\u202f", " ") };
   };
 }
 
-/** Names the store of a row: the engine, and those of its settings that differ between rows. */
+/**
+ * Returns a function that names the store of a row: the engine, and those of its settings that
+ * differ between rows.
+ */
 function storeNames(results: readonly Result[]): (row: Row) => string {
   const rows = results.flatMap((result) => result.rows);
   const factors = untoldFactors(results);
@@ -296,16 +326,24 @@ function storeNames(results: readonly Result[]): (row: Row) => string {
   };
 }
 
-/** The levels of another database, which its engine's name lacks: " writes WAIT 1". */
+/**
+ * Formats the consistency levels of an external database, which are not part of its engine name: "
+ * reads ONE writes QUORUM".
+ */
 export function levelWords(cluster: Pick<ClusterSettings, "reads" | "writes"> | undefined): string {
   const { reads, writes } = cluster ?? {};
   return reads === undefined ? "" : ` reads ${reads} writes ${writes}`;
 }
 
-/** Factors that are names of entries, and say enough alone. */
+/**
+ * Factors whose values are descriptive names, and are therefore shown without the factor's name.
+ */
 const NAMED: ReadonlySet<string> = new Set(["cluster", "keyspace", "consistency", "load"]);
 
-/** One word per setting, "" where it is unset; equal indices mean equal settings. */
+/**
+ * Returns one label per setting, or "" if it is unset. A given index always refers to the same
+ * setting.
+ */
 function settingWords(row: Row, factors: readonly string[]): string[] {
   const { cluster } = row;
   const word = (name: string, value: string | number | undefined) =>
@@ -360,8 +398,8 @@ const TARGETS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The conditions under which a row was measured, in words. Equal indices mean the same condition;
- * "" means that it is unset.
+ * Lists the conditions under which a row was measured, as text. A given index always refers to the
+ * same condition, and "" means that it is unset.
  */
 export function conditionsOf(row: Row, cacheBytes = cacheOf(row)): string[] {
   const { cluster } = row;
@@ -385,14 +423,17 @@ export function conditionsOf(row: Row, cacheBytes = cacheOf(row)): string[] {
   ];
 }
 
-/** Why the figures of a partial row do not cover all of its run. */
+/** Explains why a partial row does not cover its entire run. */
 export function whyPartial({ lostAgents = [] }: Row): string {
   if (lostAgents.length === 0) return "interrupted";
   if (lostAgents.length === 1) return `the agent at ${lostAgents[0]} was lost`;
   return `the agents at ${lostAgents.join(", ")} were lost`;
 }
 
-/** Undefined for running clusters and other databases: nobody knows how much they cache. */
+/**
+ * Returns the cache size. Undefined for running clusters and external databases, whose cache size
+ * is unknown.
+ */
 export function cacheOf({ target, cacheBytes }: Row): number | undefined {
   return target === "remote" || target === "store" ? undefined : cacheBytes;
 }
@@ -428,7 +469,7 @@ function unloadedKey(row: Row): string {
   ]);
 }
 
-/** Sorted, since equal settings are the same work in any order. */
+/** Formats settings in sorted order, so that the text does not depend on their order. */
 function wordsOf(settings: Readonly<Record<string, string | number | boolean>> = {}): string {
   const words = Object.entries(settings).map(([name, value]) => `${name} ${value}`);
   return words.sort().join(", ");
@@ -438,7 +479,7 @@ export function targetText(target: string): string {
   return Object.hasOwn(TARGETS, target) ? TARGETS[target]! : target;
 }
 
-/** `kill n2 at 5.00 s for 10.0 s` */
+/** Formats a fault, such as `kill n2 at 5.00 s for 10.0 s`. */
 export function faultText({ kind, atMs, forMs, of }: RowFault): string {
   const lasts = forMs === undefined ? "" : ` for ${formatDuration(forMs)}`;
   return `${[kind, ...of].join(" ")} at ${formatDuration(atMs)}${lasts}`;

@@ -1,8 +1,9 @@
-// Latencies of rows by clock, computed from their histograms.
+// Computes the latencies of rows from their histograms, by either of two clocks.
 //
-// `service` runs from send to completion; `response` from the intended start to completion, so it
-// includes the wait that a user of the offered load saw. Open loop reports the response time.
-// Closed loop has no intended start and reports the service time.
+// `service` time runs from sending to completion. `response` time runs from the intended start to
+// completion, so it includes the queueing delay that a user would see at the offered load. An open
+// loop reports the response time. A closed loop has no intended start, and reports the service
+// time.
 
 import { addBase64, decodeBase64 } from "../hdr/codec.ts";
 import { Histogram } from "../hdr/histogram.ts";
@@ -16,16 +17,16 @@ export interface Latencies {
   readonly response?: Latency;
 }
 
-/** Operations that contain others, or are not requests to the store. */
+/** Operations that are made up of other operations, or that are not requests to the store. */
 const READ_MODIFY_WRITE = "READ-MODIFY-WRITE";
 const NOT_REQUESTS: ReadonlySet<string> = new Set([
   ...["VERIFY", "CLEANUP", "SCAN-LATENCY-PER-RECORD"],
 ]);
-/** How the names of YCSB's sections of failed operations end. */
+/** The suffix of the names under which YCSB reports failed operations. */
 const FAILED = "-FAILED";
 
 export const NOT_FOUND = "NOT_FOUND";
-/** Outcomes that count as answers, not as errors. */
+/** Return codes that count as successful responses, not as errors. */
 export const ANSWERS: ReadonlySet<string> = new Set(["OK", NOT_FOUND]);
 
 /** The clock that a row's latencies are reported by. */
@@ -34,8 +35,8 @@ export function rowClock(row: Row): LatencyClock {
 }
 
 /**
- * Operations of a row or an interval that succeeded. All rates are of these: a store that refuses
- * at once is not a fast one.
+ * Returns the number of successful operations of a row or interval. All rates count only these, so
+ * that a store that rejects requests immediately does not look fast.
  */
 export function succeededOf({ operations, errors }: Pick<Row, "operations" | "errors">): number {
   return Math.max(0, operations - errors);
@@ -47,17 +48,19 @@ export function isAllFailed(row: Row): boolean {
 }
 
 /**
- * Why a row cannot be used although it has no `failure`: releases without the check of the clock
- * have written rows with operations and no time.
+ * Returns an error text for a row that has operations but no elapsed time. Earlier releases, which
+ * did not check the clock, wrote such rows without setting `failure`.
  */
 export function findMissingTime({ operations, elapsedNs, target }: Row): string | undefined {
   const isMissing = operations > 0 && elapsedNs <= 0 && target !== "sim";
-  return isMissing ? "invalid: no time was counted for its operations" : undefined;
+  return isMissing ? "invalid: no elapsed time was recorded for the operations" : undefined;
 }
 
 const SHORT_NS = 250e6;
 
-/** Whether a pause of the machine, or the JIT compiler, can dominate the figures of the row. */
+/**
+ * Whether the run is so short that a machine pause or the JIT compiler can dominate its results.
+ */
 export function isShort({ elapsedNs }: Row): boolean {
   return elapsedNs < SHORT_NS;
 }
@@ -67,7 +70,10 @@ export function rateOf(row: Row): number | undefined {
   return isAllFailed(row) ? undefined : row.opsPerSec;
 }
 
-/** The same of one kind of operation; undefined also for YCSB's sections of failed ones. */
+/**
+ * Returns the successful operations per second for one kind of operation. Undefined if none
+ * succeeded, and for YCSB's `-FAILED` entries.
+ */
 export function rateOfOperation(
   { elapsedNs }: Row,
   { operation, count, returns }: OperationResult,
@@ -78,7 +84,10 @@ export function rateOfOperation(
   return (answered * 1e9) / elapsedNs;
 }
 
-/** The same with the syncs and compactions that writes left for later, if they were waited for. */
+/**
+ * Returns the operations per second including the time for deferred syncs and compactions.
+ * Undefined if the run did not wait for them.
+ */
 export function settledRateOf(row: Row): number | undefined {
   return isAllFailed(row) ? undefined : row.settled?.opsPerSec;
 }
@@ -87,16 +96,23 @@ export function settledRateOf(row: Row): number | undefined {
 export function totalLatency(row: Row): Latencies {
   if (row.latencyNs === undefined || isAllFailed(row)) return {};
   if (row.loop.kind === "closed") return { service: row.latencyNs };
-  // The row stores figures by its own clock; those of the other one come from the histograms.
+  // The row stores only the latencies of its own clock; those of the other clock come from the
+  // histograms.
   if (!serviceLatencies.has(row)) rowHistogram(row, "service");
   const service = serviceLatencies.get(row);
   return { response: row.latencyNs, ...(service && { service }) };
 }
 
-/** A report asks for each figure of a row by itself, and decoding takes most of its time. */
+/**
+ * Caches service latencies, because a report reads each metric of a row separately and decoding
+ * histograms dominates its time.
+ */
 const serviceLatencies = new WeakMap<Row, Latency | undefined>();
 
-/** The latencies over all requests of a row. Absent and @throws as `operationsHistogram`. */
+/**
+ * Returns the histogram of all requests of a row. See `operationsHistogram` for undefined results
+ * and errors.
+ */
 export function rowHistogram(row: Row, clock: LatencyClock): Histogram | undefined {
   const histogram = operationsHistogram([row], clock, undefined);
   if (clock !== rowClock(row)) serviceLatencies.set(row, histogram?.summary());
@@ -154,7 +170,7 @@ export function decodeHistogram(base64: string, what: string): Histogram {
   return readHistogram(what, () => decodeBase64(base64));
 }
 
-/** Calls `read`, which decodes a histogram. @throws ReportError as `decodeHistogram`. */
+/** Calls `read`, which decodes a histogram. Throws the same ReportError as `decodeHistogram`. */
 export function readHistogram<T>(what: string, read: () => T): T {
   try {
     return read();
@@ -166,22 +182,23 @@ export function readHistogram<T>(what: string, read: () => T): T {
 }
 
 /**
- * Number of measured operations of a row, without warm-up, whatever became of them. It follows from
- * the throughput where that is of all operations.
+ * Returns the number of measured operations of a row, successful or not, excluding warm-up. For
+ * older rows, whose throughput includes failed operations, it is derived from the throughput.
  */
 export function measuredOperations({ operations, succeeded, opsPerSec, elapsedNs }: Row): number {
   return succeeded === undefined ? Math.round((opsPerSec * elapsedNs) / 1e9) : operations;
 }
 
-/** Whether this is one of YCSB's sections of failed operations. */
+/** Whether this is one of YCSB's `-FAILED` entries. */
 export function isOfFailed(operation: string): boolean {
   return operation.endsWith(FAILED);
 }
 
 /**
- * Names of the operations that make up a row, each counted once. YCSB counts a read-modify-write as
- * a whole and also its read and update. Where the counts exceed what was measured, the whole is
- * left out and its parts stay. Failed operations are in it only where the row counts them.
+ * Returns the names of the operations that make up a row, so that each request is counted once.
+ * YCSB counts a read-modify-write both as one operation and as its read and its update. If the
+ * counts exceed the measured operations, the combined operation is dropped and its parts are kept.
+ * Failed operations are included only if the row's own totals include them.
  */
 function requestNames(row: Row): Set<string> {
   const requests = row.perOperation.filter((each) => !NOT_REQUESTS.has(each.operation));
@@ -190,7 +207,8 @@ function requestNames(row: Row): Set<string> {
   if (names.size > 1 && sum > measuredOperations(row) * 1.001 + 1) names.delete(READ_MODIFY_WRITE);
   if (row.succeeded === undefined) return names;
   for (const { operation, returns } of requests) {
-    // A section with errors may also have records that were not found, which nobody can tell apart.
+    // A `-FAILED` entry with errors may also include not-found reads, which cannot be separated
+    // from the errors.
     const isFailing = Object.keys(returns).some((outcome) => !ANSWERS.has(outcome));
     if (isFailing) names.delete(`${operation}${FAILED}`);
   }
@@ -198,8 +216,8 @@ function requestNames(row: Row): Set<string> {
 }
 
 /**
- * @param encoded names for errors, and histograms in base64.
- * @throws ReportError as `decodeHistogram`.
+ * @param encoded pairs of a name for error messages and a base64 histogram
+ * @throws ReportError like `decodeHistogram`
  */
 export function mergeEncoded(
   encoded: readonly (readonly [name: string, base64: string])[],

@@ -1,5 +1,5 @@
 // The table of metrics. Claims, `--need`, gates, charts and CSV files all read rows through it, so
-// a name has one value everywhere.
+// a metric name gives the same value everywhere.
 
 import type { Latency, Row } from "../model/result.ts";
 import {
@@ -32,17 +32,20 @@ export interface Metric {
   readonly unit: MetricUnit;
   /** Absent for an engine's own statistics, whose meaning is unknown. */
   readonly better?: Direction;
-  /** Decides which faults of a row matter (validity.ts). An `outcome` counts what went wrong. */
+  /**
+   * Determines which problems of a row invalidate the metric (validity.ts). An `outcome` measures
+   * correctness or availability.
+   */
   readonly kind: "rate" | "latency" | "cost" | "outcome";
   /** Returns undefined if the row does not have the metric. */
   read(row: Row): number | undefined;
   /** Present if the metric counts events among operations. */
   count?(row: Row): Counted | undefined;
-  /** Returns what a model expects without having seen the outcome. */
+  /** Returns the value that a model predicts, independently of the measurement. */
   predict?(row: Row): number | undefined;
-  /** The computation that gives the metric, if it is not measured. */
+  /** The computation that produces the metric, if it is not measured. */
   readonly computedBy?: string;
-  /** Whether the value is misleading while compactions are behind. */
+  /** Whether the value is misleading while there is a compaction backlog. */
   readonly needsCompacted?: true;
 }
 
@@ -57,7 +60,7 @@ function hasWrites({ perOperation, settled }: Row): boolean {
 
 type Definition = Omit<Metric, "aliases" | "kind"> & Partial<Metric>;
 
-/** Most metrics are costs, of which less is better. */
+/** Defines a metric. By default it is a cost, for which lower is better. */
 function define(definition: Definition): Metric {
   return { aliases: [], kind: "cost", better: "lower", ...definition };
 }
@@ -89,7 +92,7 @@ function defineLatency(name: keyof Latency, label: string = name, ...aliases: st
   return define({ name, aliases, title: `Latency, ${label}`, unit: "ns", kind: "latency", read });
 }
 
-/** In open loop this is the response time, by which stores are ranked there. */
+/** In an open loop this is the response time, and stores are ranked by it. */
 export const P99 = defineLatency("p99");
 
 const LATENCIES = [
@@ -175,7 +178,7 @@ const COSTS = [
   REOPEN,
 ];
 
-/** Bytes of tables that were written for each byte that memtables were flushed to. */
+/** The bytes of tables written by flushes and compactions, per byte written by memtable flushes. */
 export const TABLE_WRITE_AMPLIFICATION = define({
   name: "tableWriteAmplification",
   title: "Write amplification of tables",
@@ -195,7 +198,10 @@ export const SPACE_AMPLIFICATION = define({
   needsCompacted: true,
 });
 
-/** The share of the tables without the key in which gets looked for it all the same. */
+/**
+ * The Bloom filter false positive rate: of the tables that did not contain the key, the fraction
+ * that a get read anyway.
+ */
 export const FALSE_READS = define({
   name: "falseReads",
   title: "False reads",
@@ -292,7 +298,7 @@ export const METRICS: readonly Metric[] = [
 
 const STATS_PREFIX = "stats.";
 
-/** Finds a metric by name or alias, in any case. `stats.NAME` is a statistic of the engine. */
+/** Finds a metric by name or alias, ignoring case. `stats.NAME` is a statistic of the engine. */
 export function findMetric(name: string): Metric | undefined {
   const wanted = name.toLowerCase();
   const known = METRICS.find((metric) => {
@@ -304,7 +310,7 @@ export function findMetric(name: string): Metric | undefined {
   return { name, aliases: [], title: own, unit, kind: "cost", read: (row) => readStat(row, own) };
 }
 
-/** Separates the keys of rows that have the same run number. */
+/** An offset that keeps the sample keys distinct when rows have the same run number. */
 const RUNS_MAX = 2 ** 20;
 
 /** Returns the values of an entry by repeat. Rows without the metric are left out. */
@@ -330,12 +336,15 @@ const FORMATS: Readonly<Record<MetricUnit, (value: number) => string>> = {
   periods: (value) => `${formatDigits(value)} periods`,
 };
 
-/** @param unit a `MetricUnit`; one of a later release is formatted as a count. */
+/** @param unit a `MetricUnit`; an unknown unit from a later release is formatted as a count */
 export function formatMetric(unit: string, value: number): string {
   return (Object.hasOwn(FORMATS, unit) ? FORMATS[unit as MetricUnit] : formatCount)(value);
 }
 
-/** Writes from before the measurement were acknowledged too, but only the lost ones are known. */
+/**
+ * Counts lost writes. Writes from before the measurement (`goneEarlier`) were acknowledged too, but
+ * only the lost ones among them are known, so only those are added to the total.
+ */
 function countLostWrites({ staleness }: Row): Counted | undefined {
   if (staleness?.gone === undefined) return undefined;
   const { gone, goneEarlier = 0, writes } = staleness;
@@ -355,7 +364,7 @@ export function mergeP99(rows: readonly Row[], kind: "reads" | "writes"): number
       }));
   });
   if (parts.length < 2) return parts[0]?.p99;
-  // Published results have no histograms, and percentiles cannot be added.
+  // Published results have no histograms, and percentiles cannot be combined without them.
   if (parts.some(({ encoded }) => encoded === undefined)) return undefined;
   return mergeEncoded(parts.map(({ name, encoded }) => [name, encoded!]))!.summary().p99;
 }
@@ -377,8 +386,8 @@ function readFalseReads({ stats }: Row): number | undefined {
 }
 
 /**
- * Returns the mean over the run, since a compaction needs space for what it replaces. If the size
- * of the data is unknown, returns what the engine reported at the end.
+ * Returns the mean over the run, because a compaction temporarily needs space for both its inputs
+ * and its outputs. If the size of the data is unknown, returns what the engine reported at the end.
  */
 function readSpaceAmplification(row: Row): number | undefined {
   const { dataBytes, stats, samples = [] } = row;

@@ -1,4 +1,5 @@
-// `engines --suite faults`: finds out which engines report damage, and which return wrong data.
+// `engines --suite faults`: injects faults to find out which engines report damaged data, and which
+// silently return wrong data.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -27,6 +28,7 @@ interface FaultPlan {
   readonly settings: readonly string[];
   readonly names: readonly string[];
   readonly faults: readonly FaultName[];
+  /** The value of `--case`: the number of the only case to run. */
   readonly only: number | undefined;
   readonly durability: Durability;
   readonly seconds: number;
@@ -41,7 +43,7 @@ export function planFaults(given: Spec): FaultPlan {
   });
   const { time = [] } = workload[0]!;
   if (durability.length > 1 || time.length > 1) {
-    throw new UsageError("--suite faults takes one --durability, and one --time");
+    throw new UsageError("--suite faults accepts only one --durability and one --time");
   }
   const names = listEngines(spec);
   const named = spec.benchmarks && parseList("--benchmarks", spec.benchmarks);
@@ -49,7 +51,8 @@ export function planFaults(given: Spec): FaultPlan {
   const only = spec.case === undefined ? undefined : parseCount("--case", spec.case, { min: 0 });
   if (only !== undefined && (names.length > 1 || faults.length > 1)) {
     throw new UsageError(
-      "--case is one case of one engine: name them with --engines, --benchmarks",
+      "--case requires exactly one engine and one fault; select " +
+        "them with --engines and --benchmarks",
     );
   }
   return {
@@ -63,16 +66,16 @@ export function planFaults(given: Spec): FaultPlan {
   };
 }
 
-/** Throws UsageError also for a level at which no loss is a lie. */
+/** Throws UsageError for durability `memory`, which allows any write to be lost. */
 function checkDurability(durability: Durability): Durability {
   if (durability !== "memory") return durability;
   throw new UsageError(
-    "--durability memory promises nothing after a kill, so no loss would be a lie; " +
-      "take os, group or sync",
+    "--durability memory guarantees nothing after a kill, so lost writes would not be " +
+      "violations; use os, group or sync",
   );
 }
 
-/** Engines that can take part; the others go to `skipped`. */
+/** Loads the engines that support the test, and adds the unsupported ones to `skipped`. */
 async function loadEngines(
   { names, durability, settings }: FaultPlan,
   skipped: FaultResult["skipped"],
@@ -82,9 +85,9 @@ async function loadEngines(
   for (const specifier of names) {
     const module = await loadEngine(specifier);
     const skip = (reason: string) => skipped.push({ engine: module.name, reason });
-    if (!module.supports.persistent) skip("it keeps nothing");
+    if (!module.supports.persistent) skip("the engine does not persist data");
     else if (!module.supports.durability.includes(durability))
-      skip(`it has no level ${durability}`);
+      skip(`the engine does not support durability ${durability}`);
     else {
       const settings = engineSettings.get(specifier) ?? {};
       engines.push({ name: module.name, specifier, module, settings });
@@ -99,7 +102,7 @@ async function loadEngines(
 interface FaultContext extends WarningSink {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** How the user calls ringbench, for the commands that repeat a case. */
+  /** The command that invokes ringbench. It begins each command that reproduces a case. */
   readonly program: string;
   readonly argv: readonly string[];
   /** Receives the number of rows that are planned. */
@@ -107,7 +110,7 @@ interface FaultContext extends WarningSink {
   onRow(row: FaultRow): void;
 }
 
-/** @param parent of the temporary folder for data; undefined for the default */
+/** @param parent the parent of the temporary data folder; undefined selects the default */
 export async function measureFaults(
   plan: FaultPlan,
   parent: string | undefined,
@@ -143,22 +146,27 @@ export async function measureFaults(
   };
 }
 
-/** Throws UsageError. How many cases there are is known only once a store was made. */
+/**
+ * Throws UsageError if `--case` is out of range. This check runs last, because the number of cases
+ * is known only after a store has been created.
+ */
 function checkCase({ only }: FaultPlan, [row]: readonly FaultRow[]): void {
   const { possible = 0, fault, engine } = row ?? {};
   if (only === undefined || possible === 0 || only < possible) return;
-  const count = `${fault} of ${engine} has ${formatCount(possible)}`;
-  throw new UsageError(`there is no --case ${only}: ${count}, from 0 to ${possible - 1}`);
+  const count = `fault "${fault}" has ${formatCount(possible)} cases for ${engine}`;
+  throw new UsageError(`--case must be from 0 to ${possible - 1}, got ${only}: ${count}`);
 }
 
 interface Injection {
   readonly engines: readonly TriedEngine[];
-  /** Gets engines whose store cannot be made. */
+  /** Receives the engines for which a store cannot be created. */
   readonly skipped: FaultResult["skipped"];
   readonly dir: string;
 }
 
-/** Several engines at a time, as there are cores. Rows in the order of engines and faults. */
+/**
+ * Tests up to one engine per core concurrently. Returns the rows ordered by engine, then by fault.
+ */
 async function injectFaults(
   context: FaultContext,
   plan: FaultPlan,
@@ -189,7 +197,7 @@ async function injectFaults(
     },
   };
   const rows = new Map<TriedEngine, FaultRow[]>(engines.map((engine) => [engine, []]));
-  // Kept one by one, since an engine may fail for good after some of them.
+  // Rows are collected as they arrive, because an engine may fail permanently partway through.
   const onRow = (of: TriedEngine, row: FaultRow): void => {
     rows.get(of)!.push(row);
     context.onRow(row);

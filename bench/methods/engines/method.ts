@@ -32,7 +32,7 @@ import { compareEngines, planRounds } from "./trials.ts";
 export interface EnginesOptions {
   /** The parent of the temporary folders for data. Default: the output folder, or `results`. */
   readonly dir?: string | undefined;
-  /** The folder in which loaded stores are kept for later benchmarks. */
+  /** The folder in which loaded stores are kept for reuse by later benchmarks. */
   readonly keep?: string | undefined;
 }
 
@@ -53,7 +53,7 @@ export async function prepareEngines(
     options,
     session,
   );
-  const leftOut = skipped.map(({ engine, reason }) => `engine ${engine} is left out: ${reason}`);
+  const leftOut = skipped.map(({ engine, reason }) => `skipping engine ${engine}: ${reason}`);
   for (const line of leftOut) session.warn(line);
   const rounds = planRounds(suite, contenders, part.repeat);
   const engines = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
@@ -95,7 +95,10 @@ export async function prepareEngines(
   };
 }
 
-/** Acquires what the trials need, except in a dry run, and finds out which stores can take part. */
+/**
+ * Acquires the resources for the trials (except in a dry run), and determines which stores can take
+ * part.
+ */
 async function openStores(question: SuiteQuestion, options: EnginesOptions, session: Session) {
   const { spec, suite, clusters, common } = question;
   const { isDryRun, timer } = session;
@@ -126,8 +129,8 @@ async function openStores(question: SuiteQuestion, options: EnginesOptions, sess
 /** Throws UsageError if the first benchmark loads no records. */
 function checkCanBeKept({ suite, common: { benchmarks } }: SuiteQuestion): void {
   if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
-  const what = `--keep is for loaded records, and ${benchmarks[0]} begins without any`;
-  throw new UsageError(`${what}: name others in --benchmarks, or leave --keep out`);
+  const what = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;
+  throw new UsageError(`${what}; list another benchmark first in --benchmarks, or remove --keep`);
 }
 
 function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): string {
@@ -136,7 +139,10 @@ function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): stri
   return checkDataFolder(session, isBesideReport ? "--out" : "--dir", dir ?? session.out);
 }
 
-/** Starts the database if `--store` only names one, and returns the settings with its address. */
+/**
+ * Starts the database if `--store` gives a kind of database instead of an address. Returns the
+ * settings with the address filled in.
+ */
 async function startDatabase(
   part: AskedSettings,
   dataParent: string,
@@ -162,8 +168,9 @@ function deriveDefaults({ workload: [workload] }: AskedSettings) {
 }
 
 /**
- * Identifies what the spec only names, so that a resume notices a change. The journal does so for
- * the code of engines. Traces and programs are too large to be hashed at each start.
+ * Fingerprints the external inputs that the spec refers to, so that a resumed run detects changes
+ * to them. The journal already does this for engine code. Traces and programs are too large to hash
+ * on every invocation, so their size and modification time are used.
  */
 function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Program[]) {
   const paths = [asked[0]!.workload.trace ?? [], ...programs.map(({ words }) => words)].flat();
@@ -177,16 +184,20 @@ function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Prog
   };
 }
 
-/** @param isKept whether the journal has it, for each trial */
+/**
+ * Describes how much of an interrupted run can be resumed.
+ *
+ * @param isKept for each trial, whether it is saved in the journal
+ */
 function describeKept(isKept: readonly boolean[]): string {
   const kept = isKept.filter(Boolean).length;
-  if (kept === 0) return "no store has finished all benchmarks, so there is nothing to continue";
+  if (kept === 0) return "no store has finished all benchmarks, so there is nothing to resume";
   const trials = `${kept} of ${isKept.length} trials (all benchmarks on one store)`;
-  const others = "the others would start again with their first benchmark";
-  return `${trials} ${kept === 1 ? "is" : "are"} kept; ${others}`;
+  const others = "the remaining trials restart from their first benchmark when the run is resumed";
+  return `${trials} ${kept === 1 ? "is" : "are"} saved; ${others}`;
 }
 
-/** Engines have the names that were asked for, and other stores those of their rows. */
+/** Lists engines by the names that the user gave, and other stores by the names in their rows. */
 function listNames(part: AskedSettings, contenders: readonly Contender[]): string[] {
   const others = contenders.filter(
     ({ store, isProgram }) => isProgram || store.cluster !== undefined,
@@ -196,7 +207,10 @@ function listNames(part: AskedSettings, contenders: readonly Contender[]): strin
   ];
 }
 
-/** Finds the warnings of programs in rows, since those from the journal have no other record. */
+/**
+ * Extracts the warnings of external programs from the rows' notes. For rows restored from the
+ * journal, the notes are the only record of these warnings.
+ */
 function listWarnings(rows: readonly Row[]): string[] {
   return rows.flatMap(({ engine, notes }) =>
     notes.filter((note) => note.startsWith(`${engine} warns: `)),

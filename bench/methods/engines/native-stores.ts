@@ -1,4 +1,5 @@
-// `--db-bench` and `--rival`: compares with programs that take db_bench's flags.
+// `--db-bench` and `--rival`: adds external programs that accept db_bench's flags to the
+// comparison.
 
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
@@ -17,7 +18,7 @@ export interface NativeSpec {
 }
 
 interface NativeStores {
-  /** One store for each rival, and each cache size of db_bench. */
+  /** One store for each `--rival` program, and one for each cache size of db_bench. */
   readonly stores: readonly StoreBeside[];
   /** Skipped stores with the reason. */
   readonly skipped: readonly SkippedEngine[];
@@ -25,17 +26,18 @@ interface NativeStores {
 }
 
 const NAME = "db_bench";
-const NOT_THERE = "it is not on the PATH (Debian: rocksdb-tools)";
-const NO_SIZE = "it does not say how large its own cache is";
+const NOT_THERE = "db_bench is not on the PATH (Debian package: rocksdb-tools)";
+const NO_SIZE = "db_bench does not report its default cache size";
 
 export function wantsDbBench(spec: NativeSpec): boolean {
   return spec.dbBench === true || spec.dbBenchCache !== undefined;
 }
 
 /**
- * Throws UsageError for incompatible flags, and for a rival that does not answer.
+ * Finds the programs for `--db-bench` and `--rival`. Throws UsageError for incompatible flags, and
+ * for a rival program that does not respond.
  *
- * @param engines those beside them.
+ * @param engines the engines in the same comparison, whose names a rival must not reuse
  */
 export function findNativeStores(
   spec: NativeSpec,
@@ -43,7 +45,7 @@ export function findNativeStores(
 ): NativeStores {
   const asked = [...(wantsDbBench(spec) ? ["--db-bench"] : []), ...spec.rival.map(() => "--rival")];
   if (asked.length > 0 && spec.suite !== NAME) {
-    throw new UsageError(`${asked[0]} is for suite ${NAME}`);
+    throw new UsageError(`${asked[0]} requires --suite ${NAME}`);
   }
   const own = wantsDbBench(spec)
     ? findDbBenchStores(spec)
@@ -83,7 +85,7 @@ function findDbBenchStores(spec: NativeSpec): NativeStores {
 interface NamedCache {
   /** Engine name for the rows. */
   readonly name: string;
-  /** Absent for that of the engines. */
+  /** Returns the cache size. If absent, db_bench gets the same cache size as the engines. */
   readonly bytes?: () => number | undefined;
 }
 
@@ -96,7 +98,7 @@ function parseCache(cache: string): NamedCache {
 
 // Rivals
 
-/** @param taken names of other stores; a rival of the same name gets a number. */
+/** @param taken the names of the other stores; a rival whose name is taken gets a numeric suffix */
 function nameRivals(programs: readonly Program[], taken: readonly string[]): StoreBeside[] {
   const names = new Set(taken);
   return programs.map((program) => {
@@ -108,8 +110,9 @@ function nameRivals(programs: readonly Program[], taken: readonly string[]): Sto
 }
 
 /**
- * An LSM tree reads slower while it still compacts what was written. So beside rivals `readrandom`
- * after writes is measured before and after that.
+ * Inserts `readafterwrites` before each `readrandom` that follows writes, if `--rival` is given. An
+ * LSM tree reads more slowly while it is still compacting, so reads are measured both during and
+ * after compaction.
  */
 export function withReadsAfterWrites(
   { rival, suite }: NativeSpec,

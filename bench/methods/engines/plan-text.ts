@@ -1,4 +1,4 @@
-// Describes the plan of `engines`, before it measures and in a dry run.
+// Describes the plan of `engines`. The description is printed before measuring, and by a dry run.
 
 import { formatCount, formatRoughly } from "../../../reports/text/format.ts";
 import { factorsText } from "../../plan/plan-text.ts";
@@ -19,7 +19,7 @@ export async function describePlan(
   const { benchmarks } = all[0]!.contender.settings;
   const times = rounds.length === 1 ? "once" : `${formatCount(rounds.length)} times, interleaved`;
   const doneRuns = countRuns(all) - countRuns(left);
-  const done = `${formatCount(doneRuns)} of them ${doneRuns === 1 ? "is" : "are"} done already`;
+  const done = `${formatCount(doneRuns)} of them ${doneRuns === 1 ? "is" : "are"} already done`;
   const hidden = all.length - TRIALS_SHOWN;
   return {
     estimatedMs,
@@ -46,7 +46,7 @@ function formatEstimate(left: readonly PlannedTrial[], estimatedMs: number): str
     contender.isProgram ? contender.store.name : [],
   );
   const unknown =
-    programs.length === 0 ? "" : `, plus the time of ${[...new Set(programs)].join(", ")}`;
+    programs.length === 0 ? "" : `, plus the time for ${[...new Set(programs)].join(", ")}`;
   return `; about ${formatRoughly(estimatedMs)}${unknown}`;
 }
 

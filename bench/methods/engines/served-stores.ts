@@ -1,4 +1,4 @@
-// The database of `--store` as a competitor of the engines.
+// Adds the database given by `--store` to the comparison of engines.
 
 import type { Session } from "../../run/benchmark.ts";
 import { isStarted } from "../../run/started-servers.ts";
@@ -15,9 +15,9 @@ import { withoutPasswords } from "../../system/without-passwords.ts";
 import { createSuiteExecutor } from "./contenders.ts";
 
 /**
- * The store of `--store` beside the engines of a suite, if there is one. Rejects with UsageError,
- * and with StoreError when it cannot be reached, or not at these levels.
- * A dry run does not connect.
+ * Returns the database given by `--store`, if any, as a store to compare with the engines. Rejects
+ * with UsageError for invalid flags, and with StoreError if the database is unreachable or cannot
+ * serve the requested consistency levels. A dry run does not connect.
  */
 export async function connectServedStores(
   session: Session,

@@ -1,4 +1,4 @@
-// The fields of `engines`, and the comparison that they ask for.
+// Declares the fields of `engines`, and parses them into the comparison to run.
 
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { parseClusters } from "../../plan/parse-clusters.ts";
@@ -22,7 +22,10 @@ import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-nam
 import { type NativeSpec, wantsDbBench, withReadsAfterWrites } from "./native-stores.ts";
 
 const SUITE_NAMES = SUITES.map(({ name }) => name);
-/** It measures no throughput, and so has a course and a document of its own (faults.ts). */
+/**
+ * The fault suite measures no throughput, so it has its own procedure and result format (see
+ * faults.ts).
+ */
 export const FAULTS = "faults";
 /** The only benchmark with a concurrent writer. */
 const CONCURRENT_WRITER = "readwhilewriting";
@@ -30,36 +33,36 @@ const CONCURRENT_WRITER = "readwhilewriting";
 export const SUITE_FIELDS: readonly Field[] = [
   {
     flag: "--engines <name,...>",
-    text: "which, separated by commas",
+    text: "engines to compare, separated by commas",
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
   { flag: "--suite <name>", text: [...SUITE_NAMES, FAULTS].join(", "), default: "db_bench" },
-  { flag: "--benchmarks <name,...>", text: "which, in this order (default: those of the suite)" },
+  { flag: "--benchmarks <name,...>", text: "benchmarks to run, in order (default: the suite's)" },
 ];
 
 export const DETAIL_FIELDS: readonly Field[] = [
-  { flag: "--latency <on|off>", text: "off measures throughput alone", default: "on" },
+  { flag: "--latency <on|off>", text: "off measures throughput only", default: "on" },
   {
     flag: "--setting <engine.name=value>",
-    text: "a setting of one engine, as `ringbench settings` lists them; repeatable",
+    text: "a setting of one engine (see `ringbench settings`); repeatable",
     isRepeatable: true,
   },
-  { flag: "--case <n>", text: "repeat one case of --suite faults" },
+  { flag: "--case <n>", text: "rerun one case of --suite faults" },
   {
     flag: "--write-rate <ops>",
     text: "puts per second during readwhilewriting (default: unlimited)",
   },
-  { flag: "--db-bench", text: "RocksDB's own db_bench too, where it is installed; suite db_bench" },
+  { flag: "--db-bench", text: "also run RocksDB's db_bench, if installed; needs suite db_bench" },
   {
     flag: "--db-bench-cache <size,...>",
-    text: "its cache: same (as --cache), default (its own), bytes; or several (default: same)",
+    text: "db_bench's cache sizes: same (as --cache), default (its own) or bytes (default: same)",
   },
   {
     flag: "--rival <command>",
-    text: "a program that takes db_bench's flags; repeatable",
+    text: "also run a program that accepts db_bench's flags; repeatable",
     isRepeatable: true,
   },
-  { flag: "--histogram", text: "latencies of each row in buckets, as db_bench prints them" },
+  { flag: "--histogram", text: "print a latency histogram for each row, as db_bench does" },
   { flag: "--stats-interval-seconds <n>", text: "interval of progress lines on standard error" },
   { flag: "--watch", text: "print engine metrics every second on standard error" },
 ];
@@ -75,10 +78,10 @@ const SETTINGS: TakenSettings = {
   workload: LIST,
   load: LIST,
   "workload.records": { default: "1000000" },
-  "workload.operations": { otherwise: "as many as records" },
-  // The name of a file may have a comma.
+  "workload.operations": { otherwise: "the number of records" },
+  // A file name may contain a comma.
   "workload.trace": { isList: false },
-  "workload.value": { otherwise: "1000, in suite db_bench 100" },
+  "workload.value": { otherwise: "1000, or 100 in suite db_bench" },
   "load.clients": { default: "1" },
 };
 
@@ -89,12 +92,14 @@ export const ENGINES_FIELDS = new SpecFields("engines", OWN_FIELDS, {
   ...CLUSTER_SETTINGS,
 });
 
-/** Reads the settings of engines alone: `parseClusters` has other rules for those of clusters. */
+/**
+ * Reads the engine settings only. `parseClusters` reads the cluster settings, with different rules.
+ */
 export const FIELDS_WITHOUT_CLUSTER = new SpecFields("engines", OWN_FIELDS, SETTINGS);
 
-/** A spec with its defaults, as far as it is not read as settings. */
+/** The fields of a spec that are read directly instead of as settings, with defaults applied. */
 export interface EnginesSpec extends NativeSpec, ClusterSpec {
-  /** A list is taken as it is, so that a path in it may contain a comma. */
+  /** An array is not split at commas, so a path in it may contain one. */
   readonly engines: string | readonly string[];
   readonly benchmarks?: string;
   readonly setting: readonly string[];
@@ -117,18 +122,18 @@ export interface EnginesSpec extends NativeSpec, ClusterSpec {
 export interface SuiteQuestion {
   readonly spec: EnginesSpec;
   readonly suite: Suite;
-  /** The settings, as a part of an experiment file. */
+  /** The settings, in the form of one part of an experiment file. */
   readonly part: AskedSettings;
-  /** Each is measured with every engine, besides the engine alone. */
+  /** Each cluster is measured with every engine, in addition to the standalone engine. */
   readonly clusters: readonly MeasuredCluster[];
-  /** What is the same for all stores and settings. */
+  /** The values that all stores and settings share. */
   readonly common: Pick<SuiteSettings, "benchmarks" | "seed" | "latency" | "writerOpsPerSec">;
 }
 
 /** Throws UsageError, and ClusterError CLUSTER_SETTINGS for an impossible cluster. */
 export function parseQuestion(given: Spec): SuiteQuestion {
   const spec = ENGINES_FIELDS.withDefaults<EnginesSpec>(given);
-  if (spec.case !== undefined) throw new UsageError("--case is for --suite faults");
+  if (spec.case !== undefined) throw new UsageError("--case requires --suite faults");
   const suite = SUITES[SUITE_NAMES.indexOf(oneOf("suite", spec.suite, SUITE_NAMES))]!;
   const isEntireSuite = wantsDbBench(spec) || given.suite !== undefined;
   const named =
@@ -137,12 +142,12 @@ export function parseQuestion(given: Spec): SuiteQuestion {
       : parseBenchmarks(spec.benchmarks, suite);
   checkCountFields(spec);
   if (spec.arrivals !== undefined && spec.rate === undefined) {
-    throw new UsageError("--arrivals needs --rate");
+    throw new UsageError("--arrivals requires --rate");
   }
   const engines = listEngines(spec);
   const engineSettings = parseSettingLists(spec.setting, engines);
   if (spec.trace === undefined && named.includes(TRACE.name)) {
-    throw new UsageError("benchmark trace needs --trace FILE");
+    throw new UsageError('benchmark "trace" requires --trace FILE');
   }
   const part = FIELDS_WITHOUT_CLUSTER.readSettings(spec, {
     engine: engines.map((name) => ({ ...engineSettings.get(name), name })),
@@ -157,7 +162,7 @@ export function parseQuestion(given: Spec): SuiteQuestion {
       writerOpsPerSec: parseRate("--write-rate", spec.writeRate, { min: 0.001 }),
     }),
   };
-  // The clusters must be possible at every durability.
+  // The cluster settings must be valid for every durability level.
   const clusters = part.durability.map((level) => parseClusters(spec, level))[0]!;
   return { spec, suite, part, clusters, common };
 }
@@ -178,24 +183,26 @@ function checkUnused(spec: EnginesSpec, suite: Suite, benchmarks: readonly strin
   const refuse = (flag: "cold" | "memory", why: string, beside: object) => {
     const other = Object.entries(beside).find(([, given]) => given !== undefined);
     if (spec[flag] === undefined || other === undefined) return;
-    throw new UsageError(`--${flag} is for engines${why}: leave --${other[0]} out, or --${flag}`);
+    throw new UsageError(
+      `--${flag} is supported only for engines${why}; remove either --${other[0]} or --${flag}`,
+    );
   };
-  refuse("cold", ", and clusters of --nodes", others);
-  refuse("memory", " alone", { ...others, nodes: spec.nodes });
+  refuse("cold", " and --nodes clusters", others);
+  refuse("memory", " that run standalone", { ...others, nodes: spec.nodes });
   for (const flag of ["nodes", "store"] as const) {
     if (spec[flag] === undefined || suite !== dbBenchSuite) continue;
-    throw new UsageError(`--${flag} is for suites ycsb and patterns: add --suite ycsb`);
+    throw new UsageError(`--${flag} requires suite ycsb or patterns; add --suite ycsb`);
   }
   if (spec.property.length > 0 && suite === dbBenchSuite) {
-    throw new UsageError("--property is for suites ycsb and patterns");
+    throw new UsageError("--property requires suite ycsb or patterns");
   }
   if (spec.histogram === true && spec.latency === "off") {
-    throw new UsageError("--histogram needs latencies, and --latency off takes none");
+    throw new UsageError("--histogram requires latencies, which --latency off does not record");
   }
   if (spec.writeRate !== undefined && !benchmarks.includes(CONCURRENT_WRITER)) {
-    const hint = `add it to --benchmarks, or leave --write-rate out`;
+    const hint = "add it to --benchmarks, or remove --write-rate";
     throw new UsageError(
-      `--write-rate is for ${CONCURRENT_WRITER}, which is not in this run; ${hint}`,
+      `--write-rate applies only to ${CONCURRENT_WRITER}, which is not in this run; ${hint}`,
     );
   }
 }
@@ -211,7 +218,7 @@ function parseBenchmarks(list: string, suite: Suite): string[] {
 function checkCountFields(spec: EnginesSpec): void {
   const name = COUNT_FLAGS.find((each) => isInteger(spec[each]));
   if (name === undefined || spec.store !== undefined) return;
-  const what = `--${name} is the consistency level of a --store here`;
+  const what = `in ringbench, --${name} sets the consistency level of a --store`;
   throw new UsageError(`${what}; in a command from db_bench, replace --${name} with --operations`);
 }
 
@@ -219,10 +226,13 @@ function checkBenchmark(name: string, suite: Suite): string {
   const other = SUITES.find((each) => each.benchmarks.includes(name));
   if (other === undefined || suite.benchmarks.includes(name))
     return oneOf("benchmark", name, suite.benchmarks);
-  throw new UsageError(`benchmark ${name} is of --suite ${other.name}, not of ${suite.name}`);
+  throw new UsageError(`benchmark ${name} belongs to --suite ${other.name}, not to ${suite.name}`);
 }
 
-/** The default benchmarks: `trace` is the only one with a file, and none without. */
+/**
+ * Returns the default benchmarks: only `trace` if a trace file is given, and otherwise the defaults
+ * without `trace`.
+ */
 function listDefaultBenchmarks(
   file: string | undefined,
   suite: Suite,
@@ -230,5 +240,5 @@ function listDefaultBenchmarks(
 ): readonly string[] {
   if (file === undefined) return unnamed.filter((name) => name !== TRACE.name);
   if (suite.benchmarks.includes(TRACE.name)) return [TRACE.name];
-  throw new UsageError("--trace is for suite patterns: add --suite patterns");
+  throw new UsageError("--trace requires suite patterns; add --suite patterns");
 }

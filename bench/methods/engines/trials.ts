@@ -5,9 +5,9 @@
 //     stores run alone.
 //  2. The order rotates by one with each round and its start depends on the seed, so that no store
 //     and no setting always runs first.
-//  3. A store that fails takes no further part.
-//  4. The journal keeps only complete trials, since each benchmark works on the store that the
-//     earlier ones have left.
+//  3. A store that fails is excluded from later rounds.
+//  4. The journal keeps only complete trials, since each benchmark depends on the store contents
+//     that the earlier benchmarks left behind.
 //  5. The rows are sorted by the requested order of stores, benchmarks and settings. A repeated
 //     benchmark gets a new name (`readrandom#2`), since its rows would otherwise look like repeats.
 
@@ -33,7 +33,9 @@ export interface PlannedTrial {
   readonly repeat: number;
   /** One for each benchmark. */
   readonly planned: readonly PlannedRun[];
-  /** Empty for a program, whose speed is unknown. */
+  /**
+   * The runs used to estimate the duration. Empty for an external program, whose speed is unknown.
+   */
   readonly runs: readonly EstimatedRun[];
   readonly key: string;
   readonly demand: Demand | undefined;
@@ -61,7 +63,8 @@ export function planRounds(
     const trials = contenders.map((contender): PlannedTrial => {
       const { store, settings, isProgram } = contender;
       const { runs: planned } = planSuite(suite, settings, repeat);
-      // The settings themselves would not do: a started database has another port each time.
+      // The key uses an index instead of the settings, because a database that ringbench starts
+      // gets a different port each time.
       const siblings = contenders.filter((other) => other.store.name === store.name);
       return {
         contender,
@@ -81,7 +84,7 @@ interface CompareOptions {
   /** In the order of the rows. */
   readonly contenders: readonly Contender[];
   readonly rounds: readonly (readonly PlannedTrial[])[];
-  /** The parent of the temporary folder for the data of programs. */
+  /** The parent of the temporary data folder for external programs. */
   readonly dataParent: string;
 }
 
@@ -102,7 +105,8 @@ export async function compareEngines(
     })
     .finally(() => dataDir.close());
   const byContender = Map.groupBy(results, ({ trial }) => trial.contender);
-  // Only stores with the same work can show what is usual.
+  // Rows can only be checked against each other, for example by the number of keys found, among
+  // stores that ran the same workload.
   const byWorkload = Map.groupBy(contenders, ({ settings }) => JSON.stringify(settings.workload));
   const rows = [...byWorkload.values()].flatMap((rivals) => {
     const marked = rivals.flatMap((contender) => {
@@ -124,7 +128,7 @@ export async function compareEngines(
   };
 }
 
-/** @param failures receives the error of the store */
+/** @param failures receives the error if the store fails */
 function createTrial(
   planned: PlannedTrial,
   dataDir: DataDir,
@@ -141,14 +145,19 @@ function createTrial(
         yield* nameRows(rows, store.name, settings);
       } catch (error) {
         failures.set(contender, error as Error);
-        progress.leftOut(`${store.name} goes no further: ${(error as Error).message}`);
+        progress.leftOut(
+          `skipping the remaining trials of ${store.name}: ${(error as Error).message}`,
+        );
         throw error;
       }
     },
   };
 }
 
-/** The runs that a store finished before it failed are its lucky ones. */
+/**
+ * Marks the rows of a store that failed partway as incomparable, because the runs that it did
+ * finish have survivorship bias.
+ */
 function markSurvivors(rows: readonly Row[], repeat: number): Row[] {
   return rows.map((row) => {
     const runs = rows.filter(({ benchmark }) => benchmark === row.benchmark).length;
@@ -157,7 +166,7 @@ function markSurvivors(rows: readonly Row[], repeat: number): Row[] {
   });
 }
 
-/** Gives rows the name of the store and what differs, and repeated benchmarks a number. */
+/** Labels each row with the store name and the varied factors, and numbers repeated benchmarks. */
 async function* nameRows(
   rows: AsyncGenerator<Row, void, undefined>,
   engine: string,
@@ -189,7 +198,7 @@ function rotate<T>(list: readonly T[], by: number): T[] {
   return [...list.slice(first), ...list.slice(0, first)];
 }
 
-/** Sorts rows by store and benchmark, and leaves settings and runs in their order. */
+/** Sorts rows by store, benchmark and number of cores. Settings and runs keep their order. */
 function sortRows(
   rows: readonly Row[],
   stores: readonly ComparedStore[],

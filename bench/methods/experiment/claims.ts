@@ -1,5 +1,5 @@
-// The claims of an experiment file: checked against its plan before anything runs, and judged by
-// its rows.
+// Validates the claims of an experiment file against its plan before anything runs, and evaluates
+// them against the measured rows afterwards.
 
 import type { JudgedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
@@ -12,27 +12,30 @@ import { cellsOf } from "../claims/cells.ts";
 import { judgeAll, mistakeIn, updateClaims } from "../claims/evaluate.ts";
 import { findUndecidable, judgeClaims, repeatsText } from "../claims/judge.ts";
 
-/** An engine of the file that is not installed here. */
+/** An engine that the experiment file names but that is not installed on this machine. */
 interface Absent {
   readonly engine: string;
   readonly reason: string;
 }
 
-/** Gives the runs of a user's module the name that their rows will have. */
+/** Labels the runs of a user's engine module with the name that their rows will have. */
 export function nameEngines(
   runs: readonly ExperimentRun[],
   names: ReadonlyMap<string, string>,
 ): ExperimentRun[] {
   return runs.map((run) => {
-    // The row of a cluster names its engine as the experiment does.
+    // Cluster rows already use the engine name from the experiment file.
     if (run.target !== "engine") return run;
-    // The name in a row ends at its first space, where the settings begin.
+    // In a row, the engine name ends at the first space, where its settings begin.
     const name = names.get(run.engine)?.split(" ")[0] ?? run.engine;
     return name === run.engine ? run : { ...run, as: run.as ?? name };
   });
 }
 
-/** Says how many repeats the claims need. Throws ExperimentError for those that do not fit. */
+/**
+ * Returns a message about how many repeats the claims need. Throws ExperimentError for claims that
+ * do not match the plan.
+ */
 export function checkClaims(
   experiment: Experiment,
   runs: readonly ExperimentRun[],
@@ -46,7 +49,7 @@ export function checkClaims(
     return message === undefined ? [] : [{ position, message }];
   });
   if (mistakes.length > 0) throw new ExperimentError(mistakes);
-  // Virtual time repeats itself.
+  // A simulation is deterministic, so it needs no repeats.
   if (present.length === 0 || runs.every(({ target }) => target === "sim")) return undefined;
   return repeatsText(
     present.map(({ given }) => given),
@@ -55,8 +58,8 @@ export function checkClaims(
 }
 
 /**
- * Returns a warning for each claim that is certain to stay undecided. It is not refused, since the
- * experiments of earlier results must keep running.
+ * Returns a warning for each claim that is certain to stay undecided. Such a claim is not rejected,
+ * because the experiments stored in earlier results must remain runnable.
  */
 export function warnOfClaims(
   { claims = [] }: Experiment,
@@ -73,12 +76,14 @@ export function warnOfClaims(
 function loneEngineMistake(claim: string, runs: readonly ExperimentRun[]): string | undefined {
   const [figure] = /\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
   if (figure === undefined || runs.some(({ target }) => target !== "engine")) return undefined;
-  return `an engine alone has no ${figure}: measure a cluster, as \`target: sim\``;
+  return (
+    `a standalone engine has no ${figure}; measure a cluster, ` + "for example with `target: sim`"
+  );
 }
 
 interface Beside {
   readonly absent: readonly Absent[];
-  /** The result that the experiment repeats. */
+  /** The earlier result that this experiment reruns. */
   readonly earlier?: Result | undefined;
 }
 
@@ -92,7 +97,8 @@ export function judgeExperiment(
   const judged = judgeAll(given, cellsOf(rows, runs), (claim) => {
     return lackOf(claim, experiment, absent);
   });
-  // A stricter method must not make a repeat of the same rows disagree with its original.
+  // The earlier claims are re-evaluated first. Otherwise a stricter evaluation method could make a
+  // rerun with identical rows disagree with the original.
   const original = earlier && updateClaims(earlier);
   const before = new Map(original?.claims?.map(({ claim, verdict }) => [claim, verdict]));
   return judged.map((each) => {
@@ -102,8 +108,8 @@ export function judgeExperiment(
 }
 
 /**
- * Judges the claims of an experiment file by rows that exist. Throws ExperimentError for a file
- * without claims, and for those that do not fit.
+ * Evaluates the claims of an experiment file against existing rows. Throws ExperimentError if the
+ * file has no claims, or if a claim does not match the rows.
  */
 export function judgeByRows(text: string, rows: readonly Row[]): JudgedClaim[] {
   const source = new Source(text);
@@ -111,7 +117,11 @@ export function judgeByRows(text: string, rows: readonly Row[]): JudgedClaim[] {
   const wrongAt = (message: string, ...path: (string | number)[]) => {
     return new ExperimentError([{ position: source.positionOf(path), message }]);
   };
-  if (!given.success) throw wrongAt("it has no `claims`: a list, as in docs/claims.md", "claims");
+  if (!given.success)
+    throw wrongAt(
+      "missing `claims`; add a list of claims as described in docs/claims.md",
+      "claims",
+    );
   const cells = cellsOf(rows);
   for (const [i, { claim }] of given.data.entries()) {
     const message = mistakeIn(claim, cells);
@@ -120,7 +130,10 @@ export function judgeByRows(text: string, rows: readonly Row[]): JudgedClaim[] {
   return judgeClaims(given.data, cells);
 }
 
-/** Why an engine that a claim names is not here; undefined if it names none of these. */
+/**
+ * If the claim names an engine that is not installed, returns the reason. Otherwise returns
+ * undefined.
+ */
 function lackOf(
   claim: string,
   { parts }: Experiment,

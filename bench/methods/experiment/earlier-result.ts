@@ -1,4 +1,4 @@
-// `run RESULT`: runs again what made a result, on this machine.
+// `run RESULT`: reruns the experiment stored in a result, on this machine.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -11,35 +11,41 @@ import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { withoutPasswords } from "../../system/without-passwords.ts";
 
-/** A result with its experiment, from its file or its folder. */
+/** A result that includes its experiment, read from a result file or folder. */
 export interface EarlierResult extends Result {
   readonly experiment: NonNullable<Result["experiment"]>;
 }
 
 /**
- * Undefined for an experiment file, and for the name of a preset. Throws UsageError for the result
- * of another command, and ReportError for a damaged one.
+ * Reads the result at the given path. Returns undefined if the argument is an experiment file or a
+ * preset name. Throws UsageError for a result of another command, and ReportError for a corrupt
+ * result.
  */
 export function earlierResult(given: string): EarlierResult | undefined {
   const file = path.extname(given) === ".json" ? given : path.join(given, "result.json");
   if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
   const text = readInput(file);
-  // Code in an experiment runs without asking, so none may pass for a result by its name.
+  // Code in an experiment file runs without --allow-code, so an experiment must not be able to pose
+  // as a result through its file name.
   const isNamedResult = path.basename(file).toLowerCase() === "result.json";
   if (isNamedResult && !text.includes('"schemaVersion"')) {
-    const fix = "if it is an experiment that you trust, rename it";
-    throw new UsageError(`${file} has the name of a result, but is not one: ${fix}`);
+    const fix = "if it is an experiment file that you trust, rename it";
+    throw new UsageError(
+      `${file} is named like a result file but does not contain a result; ${fix}`,
+    );
   }
   if (!isNamedResult && !/^\s*\{\s*"schemaVersion"/.test(text)) return undefined;
   const result = parseAnyResult(text, file);
   if (result.experiment !== undefined) return result as EarlierResult;
-  const cure = "repeat it, and compare the two with `ringbench report A B --out DIR`";
+  const cure =
+    "rerun that command, and compare the two results with `ringbench report A B --out DIR`";
   throw new UsageError(
-    `${file} has no experiment. It is of ${formatCommand(result.command)}: ${cure}`,
+    `${file} contains no experiment, because it was produced by ` +
+      `${formatCommand(result.command)}; ${cure}`,
   );
 }
 
-/** Code of the user in an experiment, and the addresses that it has. */
+/** Lists the user code and the network addresses that an experiment refers to. */
 export function namedIn({ parts }: Experiment): Record<"code" | "addresses", string[]> {
   const settings = parts.map((part) => part.settings);
   return {
@@ -51,18 +57,25 @@ export function namedIn({ parts }: Experiment): Record<"code" | "addresses", str
 }
 
 /**
- * Throws UsageError if there is any: a result may conceal that it has code. Call it before any of
- * it is loaded.
+ * Throws UsageError if `code` is not empty, because it is not obvious that rerunning a result can
+ * execute code. Call this before loading any of that code.
  */
 export function refuseCode(code: readonly string[]): void {
   if (code.length === 0) return;
-  throw new UsageError(`the result runs ${code.join(", ")}: give --allow-code if you trust it`);
+  throw new UsageError(
+    `rerunning this result would execute ${code.join(", ")}; use --allow-code if you trust it`,
+  );
 }
 
-/** Throws UsageError if there are any: whoever runs a result says which databases it may use. */
+/**
+ * Throws UsageError if `addresses` is not empty. The user who reruns a result must choose which
+ * databases it connects to.
+ */
 export function refuseAddresses(file: string, addresses: readonly string[]): void {
   if (addresses.length === 0) return;
   const what = `${file} measured ${withoutPasswords(addresses.join(", "))}`;
-  const cure = "give the address of yours with --store, or repeat its own command";
-  throw new UsageError(`${what}, and a result connects to nobody: ${cure}`);
+  const cure = "use --store with the address of your database, or rerun the original command";
+  throw new UsageError(
+    `${what}, but ringbench does not connect to addresses stored in a result; ${cure}`,
+  );
 }

@@ -1,4 +1,4 @@
-// Removes what killed experiments have left in their folders.
+// Cleans up the folders of experiments that were killed.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,9 +9,9 @@ import { Journal } from "../../run/journal.ts";
 import { leftoverDataDirs } from "../../system/data-dir.ts";
 
 /**
- * Removes leftovers of killed experiments in this folder and in those next to it: data, and nodes
- * that were paused and so did not end with their run. A folder whose lock is held belongs to an
- * active run, even if its process is not visible from here.
+ * Cleans up after killed experiments in this folder and its siblings: deletes their data, and kills
+ * nodes that were paused and therefore outlived their run. A locked folder belongs to an active run
+ * and is skipped, even if that run's process is not visible to this one.
  */
 export async function removeDeadRuns(context: HostContext, out: string): Promise<void> {
   for (const data of leftoverDataDirs(path.dirname(path.resolve(out)))) {
@@ -25,18 +25,21 @@ export async function removeDeadRuns(context: HostContext, out: string): Promise
       } finally {
         lock.release();
       }
-      context.warn(`removed what a run that was killed has left: ${name}`);
+      context.warn(`removed data left behind by a killed run: ${name}`);
     } catch (error) {
       if (error instanceof EngineError && error.code === "ENGINE_LOCKED") continue;
-      // The data may belong to another user, and does not interfere.
-      context.warn(`cannot remove ${name} of a run that was killed: ${(error as Error).message}`);
+      // The data may belong to another user. It does not interfere with this run, so only warn.
+      context.warn(
+        `cannot remove ${name}, left behind by a killed run: ${(error as Error).message}`,
+      );
     }
   }
 }
 
 async function removeData(context: HostContext, data: string): Promise<void> {
   const inside = fs.readdirSync(data).map((name) => path.join(data, name));
-  // Loading gRPC takes longer than an experiment needs to begin, and most have no cluster to stop.
+  // Imported lazily: loading gRPC takes longer than starting an experiment, and most experiments
+  // have no cluster to stop.
   const { isCluster, stopAll } = await import("../../stores/process-cluster.ts");
   const sleep = (ms: number) => new Promise<void>((end) => void context.timer.after(ms * 1e6, end));
   for (const dir of inside.filter(isCluster)) await stopAll(dir, sleep, "SIGKILL");

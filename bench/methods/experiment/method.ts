@@ -29,20 +29,26 @@ import { removeDeadRuns } from "./leftovers.ts";
 import { measureExperiment } from "./trials.ts";
 
 export interface ExperimentOptions {
-  /** The file of the experiment, for messages. Without it, they name the path of a field. */
+  /**
+   * The path of the experiment file, used in messages. If absent, messages give the path of the
+   * field instead.
+   */
   readonly file?: string;
   /** The title if the experiment has none. */
   readonly title: string;
   /** The parent of the temporary folders for data. Default: the output folder. */
   readonly dir?: string | undefined;
-  /** The folder in which loaded stores are kept for later benchmarks. */
+  /** The folder in which loaded stores are kept for reuse by later benchmarks. */
   readonly keep?: string | undefined;
-  /** Whether faults may be commands. */
+  /** Whether faults may run external commands. */
   readonly allowCommands?: boolean | undefined;
   readonly withCode?: boolean | undefined;
-  /** Connects to whatever sends the load. Default: this machine sends it. */
+  /**
+   * Connects to the load source, such as remote agents. By default, this machine generates the
+   * load.
+   */
   readonly connect?: (plan: ExperimentPlan) => Promise<LoadSource>;
-  /** Wraps the executor, to observe the runs that are left. */
+  /** Wraps the executor to observe the remaining runs. */
   readonly observe?: (execute: ExecuteRun, left: number, title: string) => Promise<ExecuteRun>;
 }
 
@@ -82,12 +88,12 @@ export async function prepareExperiment(
       const left = plan.runs.filter(({ index }) => !scheduler.isDone(index));
       const estimatedMs = await scheduler.estimateMs(left);
       const cores = left.map((run) => run.cores ?? 1);
-      // Agents have cores of their own.
+      // Agents use their own cores, so the local core count does not limit them.
       if (!isDryRun && source.agents === undefined) warnOfCores(session, cores);
       const claims = repeats === undefined ? [] : [`claims: ${repeats}`];
       return {
         estimatedMs,
-        // The number of attempts in a search for a rate is unknown.
+        // A rate search takes an unknown number of attempts.
         runs: left.some(({ search }) => search !== undefined) ? undefined : left.length,
         summary: planSummary(plan, left, estimatedMs),
         details: [...planDetails(plan, experiment.title), ...claims],
@@ -111,7 +117,7 @@ export async function prepareExperiment(
   };
 }
 
-/** Plans the runs, and refuses at once what would otherwise fail after an hour. */
+/** Plans the runs and validates them up front, so that a long experiment does not fail partway. */
 async function planExperiment(
   experiment: Experiment,
   { file, keep }: ExperimentOptions,
@@ -119,7 +125,7 @@ async function planExperiment(
   dataParent: string,
 ) {
   const { abilities, names, absent } = await engineAbilities(file, experiment, dataParent);
-  for (const { engine, reason } of absent) warn(`engine ${engine} is left out: ${reason}`);
+  for (const { engine, reason } of absent) warn(`skipping engine ${engine}: ${reason}`);
   const plan = await inFile(file, () => planRuns(experiment, abilities, dataParent));
   const named = nameEngines(plan.runs, names);
   const repeats = await inFile(file, () => checkClaims(experiment, named, absent));
@@ -134,13 +140,13 @@ async function planExperiment(
   if (keep !== undefined && !plan.runs.some(({ target }) => target === "engine")) {
     const experimentName = file ?? "the experiment";
     throw new UsageError(
-      `--keep is for target engine, which ${experimentName} has not: leave it out`,
+      `--keep applies only to target engine, which ${experimentName} does not use; remove --keep`,
     );
   }
   return { plan, named, absent, repeats };
 }
 
-/** Acquires what the runs need, except in a dry run. */
+/** Acquires the resources for the runs, except in a dry run. */
 async function openExecutor(
   plan: ExperimentPlan,
   options: ExperimentOptions & { readonly dataParent: string; readonly seed: number },
@@ -161,7 +167,10 @@ async function openExecutor(
   return { execute: createRunExecutor(session, { dataParent, seed, source, stores }), source };
 }
 
-/** Says where the runs will write. Rejects with StoreError if a database cannot be measured. */
+/**
+ * Checks each database and reports where the runs will write. Rejects with StoreError if a database
+ * cannot be measured.
+ */
 async function tryStores({ warn }: Session, { runs }: ExperimentPlan): Promise<void> {
   if (!runs.some(({ store }) => store?.address !== undefined)) return;
   const target = await import("../../targets/store-target.ts");
@@ -169,23 +178,26 @@ async function tryStores({ warn }: Session, { runs }: ExperimentPlan): Promise<v
   for (const place of await target.tryStores(runs)) warn(writesAt(place, "run-..."));
 }
 
-/** Throws UsageError if the plan has commands. */
+/** Throws UsageError if the plan runs external commands. */
 function refuseCommands(file: string | undefined, { runs }: ExperimentPlan): void {
   const commands = commandsIn(runs).map(({ words }) => {
     return `\`${formatCommand(commandWithoutPasswords(words))}\``;
   });
   if (commands.length === 0) return;
   const what = `${file ?? "the experiment"} would run ${[...new Set(commands)].join(", ")}`;
-  throw new UsageError(`${what}: give --allow-commands if you trust it`);
+  throw new UsageError(`${what}; use --allow-commands if you trust it`);
 }
 
-/** Throws UsageError with both the experiment file and the file of latencies. */
+/**
+ * Throws UsageError for an invalid latency model, naming both the experiment file and the latency
+ * file.
+ */
 function checkLatency(file: string | undefined, latency: string | undefined): void {
   try {
     modelOf(latency);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    const hint = fs.existsSync(latency!) ? "" : "; its path begins in the working directory";
+    const hint = fs.existsSync(latency!) ? "" : "; the path is relative to the working directory";
     const place = file === undefined ? "cluster.latency" : `${file}: cluster.latency`;
     throw new UsageError(`${place}: ${error.message}${hint}`);
   }

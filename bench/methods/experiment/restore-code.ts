@@ -1,5 +1,6 @@
-// Provides the code of a result that is run again: it checks the user's files that the result
-// names, and writes those that it carries to the folder `code` of `--out`.
+// Restores the user code needed to rerun a result. Files that the result only refers to are
+// verified against their hashes. Files embedded in the result are written to the `code` folder
+// under `--out`.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -17,18 +18,19 @@ import { sha256Of } from "../../system/package-info.ts";
 import { UsageError } from "../../system/usage.ts";
 
 export interface CodeOptions {
-  /** Whether the user lets code of the result run. */
+  /** Whether the user has allowed the result's code to run (`--allow-code`). */
   readonly isAllowed: boolean;
-  /** Folder for code that the result carries. */
+  /** The folder that receives the code embedded in the result. */
   readonly out: string;
-  /** Called with code that is not allowed yet. */
+  /** Displays code that has not been allowed yet, so that the user can review it. */
   readonly show: (code: string) => void;
 }
 
 /**
- * Returns the result with the paths of the copies in place of the modules that it carries, so that
- * its experiment, claims and rows match those of the repeat. Code that is not allowed is shown, all
- * of it, and `refuseCode` has to follow. Throws UsageError for files that are missing or differ.
+ * Returns the result with the path of each embedded module replaced by the path of its copy, so
+ * that its experiment, claims and rows match those of the rerun. If the code is not allowed, this
+ * only displays all of it, and the caller must then call `refuseCode`. Throws UsageError if a file
+ * is missing or has a different hash.
  */
 export function restoreCode<T extends Result>(result: T, { isAllowed, out, show }: CodeOptions): T {
   const { modules = [] } = result;
@@ -52,18 +54,27 @@ function importedBy({ imports = [] }: UserModule, modules: readonly UserModule[]
   return modules.filter((each) => imports.includes(each.path));
 }
 
-/** Returns the text of a file that the result does not carry; undefined for a binary file. */
+/**
+ * Returns the text of a local file that the result refers to but does not embed, or undefined for a
+ * binary file.
+ */
 function findHere({ path: file, sha256 }: UserModule, modules: readonly UserModule[]) {
-  // Behind a symbolic link, only its importer leads to a file.
+  // If the importer is behind a symbolic link, the file can only be resolved through that importer.
   const importer = modules.find(({ imports }) => imports?.includes(file));
   const behindLink = () => importer && readModule(importer.path).find(({ path }) => path === file);
   const here = readModule(file)[0] ?? behindLink();
   if (here?.sha256 === sha256) return here.code;
-  const what = here === undefined ? "is not here" : "differs here";
-  throw new UsageError(`the result needs ${file} (SHA-256 ${sha256}), which ${what}`);
+  const what =
+    here === undefined
+      ? "does not exist on this machine"
+      : "has different contents on this machine";
+  throw new UsageError(`the result requires ${file} (SHA-256 ${sha256}), which ${what}`);
 }
 
-/** Replaces a path in all texts: alone, in lists and claims, and in `--setting ./mine.ts.a=1`. */
+/**
+ * Replaces a module path in every string of a document, whether it stands alone, in a list or
+ * claim, or in `--setting ./mine.ts.a=1`.
+ */
 function renameModule<T>(document: T, from: string, to: string): T {
   const escaped = from.replaceAll(/[^\w/]/g, "\\$&");
   const pattern = new RegExp(`(?<=^|[ =,])${escaped}(?=$|[ ,:#]|\\.\\w+=)`, "g");
@@ -72,12 +83,15 @@ function renameModule<T>(document: T, from: string, to: string): T {
   });
 }
 
-/** Copies a module with its imports, which follow it, and returns the path of its copy. */
+/**
+ * Copies a module (the first of `files`) and its imports, and returns the path of the module's
+ * copy.
+ */
 function writeCopy(files: readonly UserModule[], out: string): string {
-  // The hashes in the result may be any text.
+  // The hashes in the result are untrusted text, so they are recomputed before use in a path.
   const hashes = files.map(({ code, sha256 }) => ({ sha256: sha256Of(code ?? sha256) }));
   const dir = path.join(out, "code", combineHashes(hashes).slice(0, 8));
-  // A symbolic link that is already there could lead out of the folder.
+  // Removed first, because an existing symbolic link could redirect writes outside the folder.
   fs.rmSync(dir, { recursive: true, force: true });
   const copies = layOut(files.map((each) => modulePath(each.path))).map((to) => path.join(dir, to));
   for (const [i, { path: file, code }] of files.entries()) {
@@ -88,9 +102,13 @@ function writeCopy(files: readonly UserModule[], out: string): string {
   return asSpecifier(copies[0]!);
 }
 
-/** The paths of files from the nearest folder that has them all. None of them contains `..`. */
+/**
+ * Returns the paths relative to the files' closest common parent folder, so that none contains
+ * `..`.
+ */
 function layOut(files: readonly string[]): string[] {
-  // The names of the author's parent folders are unknown, and do not matter.
+  // The names of the parent folders on the original machine are unknown and irrelevant, so `_`
+  // stands in for them.
   const depth = Math.max(...files.map((file) => file.split("../").length));
   const absolute = files.map((file) => path.resolve("/_".repeat(depth), file));
   let root = path.dirname(absolute[0]!);

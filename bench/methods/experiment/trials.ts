@@ -1,6 +1,6 @@
-// Turns the runs of an experiment into trials. A run that fails gives a row with the reason, so
-// that the next one can begin. A resumed experiment repeats such runs, since their cause may be
-// gone.
+// Turns the runs of an experiment into trials. A failed run produces a row that records the reason,
+// and the experiment continues. Resuming the experiment retries failed runs, because the cause may
+// have been fixed.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { findRate } from "../../plan/find-rate.ts";
@@ -11,7 +11,7 @@ import { estimateDemand, type Scheduler, type Trial } from "../../run/scheduler.
 import { emptyRow } from "../../targets/empty-row.ts";
 
 interface ExperimentOutcome {
-  /** Rows in the order before shuffling, in which repeats are adjacent. */
+  /** The rows in their planned order (before shuffling), in which repeats are adjacent. */
   readonly rows: readonly Row[];
   /** The planned run of each row. */
   readonly runs: readonly ExperimentRun[];
@@ -56,7 +56,10 @@ function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: Ex
   };
 }
 
-/** Undefined if the run was interrupted before it had measured anything. */
+/**
+ * Executes one run and labels its row. Returns undefined if the run was interrupted before it
+ * measured anything.
+ */
 async function executeRun(
   { factors, search, ...run }: ExperimentRun,
   execute: ExecuteRun,
@@ -84,7 +87,11 @@ async function executeRun(
   }
 }
 
-/** Labels the row with the `as` aliases of its settings. @param as the alias of its engine */
+/**
+ * Labels the row with the `as` aliases of its settings.
+ *
+ * @param as the alias of the row's engine
+ */
 function applyAliases(row: Row, as: string | undefined): Row {
   const { cluster, keyspace, consistency, workload = row.benchmark } = row.factors ?? {};
   const names = [cluster, keyspace, consistency].filter((name) => name !== undefined);

@@ -1,106 +1,118 @@
-// Finds the version that a change is compared with.
+// Finds the base version that a change is compared with. The first rule that applies wins:
 //
-//  1. What --base names.
-//  2. For a pull request on GitHub, the commit that it was merged into for the test. In a merge
+//  1. The version given by --base.
+//  2. For a GitHub pull request, the commit that GitHub merged it into for the test run. In a merge
 //     queue, the parent of the merge group.
-//  3. On a branch, the commit where it left the default branch: that of a remote, or a local one.
-//  4. On the default branch, the last commit if files differ from it, else the commit before.
+//  3. On a branch, its merge base with the default branch (of a remote, or else the local one).
+//  4. On the default branch, the last commit if there are uncommitted changes, or else its parent.
 //
-// Anything else is an error: a wrong base would pass a slow change, or fail a good one.
+// Any other case is an error, because a wrong base could pass a slow change or fail a good one.
 
 import { GateError } from "./gate-error.ts";
 import { checkPullRequestTarget, readMergeGroupBase } from "./github-event.ts";
 import { cloneCure, commitOf, git, isFolder, readParents, tryGit } from "./versions.ts";
 
 export interface BaseVersion {
-  /** A folder, or a commit by its id or any name. */
+  /** A folder, a commit id or any other git revision. */
   readonly version: string;
-  /** Why it was taken, as a part of a sentence: "where head left origin/main". */
+  /**
+   * Why this version was chosen, as a sentence fragment: "the merge base of head and origin/main".
+   */
   readonly reason: string;
 }
 
 interface BaseOptions {
-  /** What --base names. Empty, or the zeros that a push reports for a new branch, for none. */
+  /**
+   * The value of --base. An empty string, or the all-zero id that GitHub reports for the push of a
+   * new branch, means that no base was given.
+   */
   readonly given: string;
-  /** What --head names; that of a folder is its own HEAD. */
+  /** The value of --head. For a folder, the commit is the HEAD of that folder's repository. */
   readonly head: string;
-  /** The variables that GitHub sets for a job. */
+  /** The environment variables that GitHub sets for a job. */
   readonly env: NodeJS.ProcessEnv;
 }
 
 /**
- * Returns undefined when head has no predecessor.
+ * Returns the base version, or undefined if head has no parent commit.
  *
- * @throws GateError GATE_VERSION when the version does not exist, a shallow clone lacks it, or
- *   nothing tells which one it is; and when head is not the pull request that a job is about.
+ * @throws GateError GATE_VERSION if the version does not exist, is missing from a shallow clone or
+ *         cannot be determined, and if head is not the pull request that triggered the job.
  */
 export function baseOf({ given, head, env }: BaseOptions): BaseVersion | undefined {
   checkPullRequestTarget(head, env);
   if (!/^(?:0{40}|0{64})?$/.test(given)) {
     if (!isFolder(given)) commitOf(given, "base");
-    return { version: given, reason: "as --base says" };
+    return { version: given, reason: "given by --base" };
   }
   const { tip, dir } = findTip(head);
-  // In such a job GITHUB_SHA is a merge of the request into its target, and actions/checkout takes
-  // it (GitHub, "Events that trigger workflows", pull_request). The event also has a `base.sha`,
-  // but the target may have gone on since, and the merge then has the changes of others.
+  // In a pull request job, GITHUB_SHA is a merge of the request into its target branch, and
+  // actions/checkout checks out that merge (GitHub, "Events that trigger workflows", pull_request).
+  // The event's `base.sha` is not used: the target may have advanced since then, in which case the
+  // merge also contains other people's changes.
   if (tip === env.GITHUB_SHA && /^refs\/pull\/\d+\/merge$/.test(env.GITHUB_REF ?? "")) {
-    return commitBefore(tip, dir, "what GitHub has merged the pull request into");
+    return commitBefore(tip, dir, "the commit that GitHub merged the pull request into");
   }
-  // The default branch lacks the requests ahead in the queue, and may not be the queue's target.
+  // The default branch would be the wrong base: it does not contain the requests ahead in the
+  // queue, and it may not be the queue's target.
   if (tip === env.GITHUB_SHA && env.GITHUB_EVENT_NAME === "merge_group") {
     return requireCommit(readMergeGroupBase(env), "the parent of the merge group");
   }
   const branch = defaultBranch(env.GITHUB_BASE_REF);
-  // Head's own clone may be that of a fork, so the default branch is always the one known here.
+  // The repository of head may be a clone of a fork, so the default branch is always resolved in
+  // the current repository.
   const words = ["merge-base", tip, git("rev-parse", branch)];
   const left = tryGit(...words) ?? tryGit("-C", dir, ...words);
   const name = git("rev-parse", "--abbrev-ref", branch);
   if (left === undefined) {
     if (tryGit("cat-file", "-e", tip) === undefined) {
-      const cure = `fetch it (\`git fetch ${head} HEAD\`, from a whole clone), or use --base`;
-      throw unknownBase(`${tip.slice(0, 10)}, the commit of head, is not here`, cure);
+      const cure = `fetch it (\`git fetch ${head} HEAD\`, from a full clone), or use --base`;
+      throw unknownBase(
+        `the head commit ${tip.slice(0, 10)} is missing from this repository`,
+        cure,
+      );
     }
     throw unknownBase(`head and ${name} have no commit in common`);
   }
-  // What a job changes in its checkout, such as a lock file, is not the change that it tests.
+  // Files that a CI job modifies in its checkout, such as a lock file, are not the change under
+  // test.
   if (left === tip && tip !== env.GITHUB_SHA && isFolder(head) && isChanged(head)) {
-    return { version: tip, reason: `the last commit on ${name}, from which files here differ` };
+    return { version: tip, reason: `the last commit on ${name}, as there are uncommitted changes` };
   }
-  if (left === tip) return commitBefore(tip, dir, `the commit before head, which is on ${name}`);
-  return { version: left, reason: `where head left ${name}` };
+  if (left === tip) return commitBefore(tip, dir, `the parent of head, because head is on ${name}`);
+  return { version: left, reason: `the merge base of head and ${name}` };
 }
 
-/** Returns the commit of head, and a folder whose repository has it. */
+/** Returns the head commit, and a folder whose repository contains it. */
 function findTip(head: string): { readonly tip: string; readonly dir: string } {
   if (!isFolder(head)) return { tip: commitOf(head, "head"), dir: "." };
   const here = commitOf("HEAD", "base");
   const own = tryGit("-C", head, "rev-parse", "--verify", "--quiet", "HEAD");
-  // A folder outside of any repository is taken for a build of this checkout.
+  // A folder outside any repository is assumed to be a build of the current checkout.
   return own === undefined ? { tip: here, dir: "." } : { tip: own, dir: head };
 }
 
-/** Whether files that git knows differ from the last commit. */
+/** Whether any tracked file differs from the last commit. */
 function isChanged(folder: string): boolean {
   return git("-C", folder, "status", "--porcelain", "--untracked-files=no") !== "";
 }
 
-/** @throws GateError GATE_VERSION when a shallow clone lacks it. */
+/** @throws GateError GATE_VERSION if the parent commit is missing from a shallow clone. */
 function commitBefore(commit: string, dir: string, reason: string): BaseVersion | undefined {
   const [version] = readParents(commit, dir);
   return version === undefined ? undefined : requireCommit(version, reason);
 }
 
-/** @throws GateError GATE_VERSION when the clone lacks the commit. */
+/** @throws GateError GATE_VERSION if the commit is missing from the clone. */
 function requireCommit(version: string, reason: string): BaseVersion {
   if (tryGit("cat-file", "-e", version) !== undefined) return { version, reason };
-  throw unknownBase(`${version.slice(0, 10)}, ${reason}, is not here`);
+  throw unknownBase(`${version.slice(0, 10)}, ${reason}, is missing from this repository`);
 }
 
 /**
- * Returns the full name of the branch that changes go into.
+ * Returns the full ref name of the branch that changes are merged into.
  *
- * @param target name of that branch, if a job on GitHub says it
+ * @param target the name of that branch, if a GitHub job provides it
  */
 function defaultBranch(target: string | undefined): string {
   const remotes = git("remote").split("\n").filter(Boolean);
@@ -114,11 +126,11 @@ function defaultBranch(target: string | undefined): string {
   if (found !== undefined) return found;
   const [only, ...more] = git("for-each-ref", "--format=%(refname)", "refs/heads").split("\n");
   if (only && more.length === 0 && remotes.length === 0) return only;
-  throw unknownBase("no branch here is known to be the default one, as main or master would be");
+  throw unknownBase("no default branch (such as main or master) was found");
 }
 
 function unknownBase(what: string, ownCure?: string): GateError {
-  const byName = "name it by --base, as FETCH_HEAD after `git fetch origin BRANCH`";
+  const byName = "use --base, for example --base FETCH_HEAD after `git fetch origin BRANCH`";
   const cure = ownCure ?? cloneCure() ?? byName;
-  return new GateError("GATE_VERSION", `nothing tells what to compare with: ${what}; ${cure}`);
+  return new GateError("GATE_VERSION", `cannot determine the base version: ${what}; ${cure}`);
 }

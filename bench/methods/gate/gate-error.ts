@@ -1,8 +1,8 @@
-// Errors of gates that a user can meet. Decide by `code`, never by the message.
+// User-facing errors of the gate. Callers should match on `code`, never on the message.
 
 /**
- * - `GATE_INCOMPARABLE`: the two sets cannot be compared.
- * - `GATE_METRIC`: no store and benchmark has a requested metric.
+ * - `GATE_INCOMPARABLE`: the two sets of runs cannot be compared.
+ * - `GATE_METRIC`: a requested metric was not measured for any store and benchmark.
  * - `GATE_VERSION`: a requested version does not exist.
  * - `GATE_RUN`: a version cannot be built, or a run of it failed.
  * - `GATE_HISTORY_FOREIGN`: the file is not a history of runs.
@@ -16,7 +16,7 @@ export type GateErrorCode =
   | "GATE_HISTORY_FOREIGN"
   | "GATE_HISTORY_FAILED";
 
-/** The message includes a remedy. */
+/** The message includes advice on how to fix the error. */
 export class GateError extends Error {
   readonly code: GateErrorCode;
 

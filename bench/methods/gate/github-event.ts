@@ -11,12 +11,13 @@ interface Payload {
 }
 
 /**
- * Under `pull_request_target`, actions/checkout takes the default branch and not the pull request.
- * The gate would then judge that branch's last commit, and pass any request.
+ * Checks that a `pull_request_target` job tests the pull request. For that event, actions/checkout
+ * checks out the default branch instead, so the gate would evaluate that branch's last commit and
+ * pass every request.
  *
- * @param head what --head names: a folder or a commit
- * @throws GateError GATE_VERSION under that event, unless head is the request's head commit, or a
- *   merge with that commit as a parent.
+ * @param head the value of --head: a folder or a commit
+ * @throws GateError GATE_VERSION for that event, unless head is the pull request's head commit or a
+ *         merge with that commit as a parent.
  */
 export function checkPullRequestTarget(head: string, env: NodeJS.ProcessEnv): void {
   if (env.GITHUB_EVENT_NAME !== "pull_request_target") return;
@@ -26,29 +27,29 @@ export function checkPullRequestTarget(head: string, env: NodeJS.ProcessEnv): vo
   if (tip !== undefined && isRequest(dir, tip, wanted, env)) return;
   throw new GateError(
     "GATE_VERSION",
-    `head is neither ${wanted.slice(0, 10)}, the last commit of the pull request, nor a merge ` +
-      "of it, because pull_request_target checks out the default branch; run the gate on the " +
-      "event pull_request, which also keeps your secrets from the code of a fork",
+    `head is neither the last commit of the pull request (${wanted.slice(0, 10)}) nor a ` +
+      "merge of it, because pull_request_target checks out the default branch; run the gate on " +
+      "the pull_request event, which also hides your secrets from code in forks",
   );
 }
 
-/**
- * Returns the commit that a merge queue has put the pull request on.
- *
- * @throws GateError GATE_VERSION when the payload cannot be read.
- */
+/** Returns the commit on top of which the merge queue has applied the pull request. */
 export function readMergeGroupBase(env: NodeJS.ProcessEnv): string {
   return readCommit(env, (payload) => payload.merge_group?.base_sha);
 }
 
-/** Ancestry is not enough: the default branch may contain the request, and have gone on since. */
+/**
+ * Whether `tip` is the pull request's commit or a merge of it. An ancestry check is not enough,
+ * because the default branch may contain the request and have advanced since.
+ */
 function isRequest(dir: string, tip: string, wanted: string, env: NodeJS.ProcessEnv): boolean {
   if (tip === wanted) return true;
-  // A shallow checkout of the request's merge commit names its parents, but does not have them.
+  // In a shallow checkout, the merge commit still lists its parents even though they were not
+  // fetched.
   const [first, ...merged] = readParents(tip, dir);
   if (merged.includes(wanted)) return true;
-  // A job may merge the target into the request. But on the default branch, a merge on top of the
-  // request is that of another change.
+  // A job may merge the target branch into the request. On the default branch, however, a merge on
+  // top of the request belongs to a different change.
   return first === wanted && merged.length > 0 && tip !== env.GITHUB_SHA;
 }
 
@@ -56,7 +57,7 @@ function readCommit(
   env: NodeJS.ProcessEnv,
   select: (payload: Payload) => string | undefined,
 ): string {
-  let cause = "it names no commit";
+  let cause = "the payload contains no commit";
   try {
     const commit = select(JSON.parse(fs.readFileSync(env.GITHUB_EVENT_PATH ?? "", "utf8")));
     if (commit !== undefined && /^[0-9a-f]{40,64}$/.test(commit)) return commit;
@@ -65,7 +66,7 @@ function readCommit(
   }
   throw new GateError(
     "GATE_VERSION",
-    `cannot read the event ${env.GITHUB_EVENT_NAME} of this job: ${cause}; ` +
-      "pass GITHUB_EVENT_PATH and the file that it names on to the gate",
+    `cannot read the ${env.GITHUB_EVENT_NAME} event of this job: ${cause}; make ` +
+      "GITHUB_EVENT_PATH and the file that it points to available to the gate",
   );
 }

@@ -1,4 +1,5 @@
-// Judges two sets of runs: selects the metrics, compares them, and lists caveats.
+// Evaluates two sets of runs for the regression gate: selects the metrics, compares them, and lists
+// caveats. "Base" is the reference version, and "head" is the version under test.
 
 import { isDeepStrictEqual } from "node:util";
 import { spread } from "../../../reports/analysis/groups.ts";
@@ -35,9 +36,11 @@ import { choose, findPair, type MetricPair } from "./selection.ts";
 export interface GateRules {
   /** Probability of a false alarm over all metrics together. */
   readonly alpha: number;
-  /** Smallest change that counts: 0.05 is 5 % more time for the same work. */
+  /** The smallest change that matters: 0.05 means 5 % more time for the same work. */
   readonly minChange: number;
-  /** Whether the runs of both sides are pairs that were measured at the same time. */
+  /**
+   * Whether the runs are paired, each base run having been measured at the same time as a head run.
+   */
   readonly isPaired?: true;
 }
 
@@ -48,29 +51,35 @@ export interface Judgement {
   readonly metrics: readonly MetricVerdict[];
   /** Differences between the sets other than the code, one per line. */
   readonly differences: readonly string[];
-  /** Omissions from the verdict, one per line. */
+  /** Notes on the runs and metrics that were excluded from the verdict, one per line. */
   readonly notes: readonly string[];
   readonly rules: GateRules;
-  /** Whether head has more unusable runs than base, so that it cannot pass. */
+  /** Whether head has more unusable runs than base, in which case it cannot pass. */
   readonly hasLostRuns?: true;
 }
 
 export interface JudgementOptions {
   readonly rules: GateRules;
-  /** Undefined for the metrics of the experiment or, without any, those of `choose`. */
+  /**
+   * The requested metrics. If undefined, the experiment's `gate` metrics are used, or else the
+   * defaults in selection.ts.
+   */
   readonly wanted: readonly Wanted[] | undefined;
-  /** Whether other machines and settings are only reported, instead of refused. */
+  /** Whether differences in machine and settings are only reported, instead of causing an error. */
   readonly allowDifferent: boolean;
-  /** Whether stores and benchmarks that only head has are accepted as new, or left out. */
+  /**
+   * Whether stores and benchmarks that exist only in head are accepted as new. Otherwise they are
+   * excluded.
+   */
   readonly allowNew?: true;
   /** Restricts the selected metrics to these names; the default is all. */
   readonly only?: ReadonlySet<string>;
 }
 
 /**
- * The complete judgement of a gate: verdict, metrics and caveats.
+ * Returns the gate's complete evaluation: verdict, metrics and caveats.
  *
- * @throws GateError when the sets have nothing in common, or incompatible conditions
+ * @throws GateError if the sets have nothing in common, or were measured under different conditions
  */
 export function judgeSets(base: RunSet, head: RunSet, options: JudgementOptions): Judgement {
   const { only, wanted = wantedBy(head) } = options;
@@ -79,17 +88,18 @@ export function judgeSets(base: RunSet, head: RunSet, options: JudgementOptions)
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", nothingInCommon(base, head));
   const found = differences(base, head, pairs);
   if (found.length > 0 && !options.allowDifferent) {
-    const cure = "measure both the same way on one machine (gate ab does), or --allow-different";
+    const cure =
+      "measure both the same way on one machine (as `gate ab` does), or use --allow-different";
     throw new GateError(
       "GATE_INCOMPARABLE",
-      `like must be put beside like. ${found.join("; ")}: ${cure}`,
+      `base and head were measured under different conditions: ${found.join("; ")}; ${cure}`,
     );
   }
   const { rules } = options;
   const metrics = judge(pairs, rules).map((metric) => checkWork(metric, [base, head], rules));
   const hasLostRuns = head.leftOut.length > base.leftOut.length;
   const notes = [
-    ...(hasLostRuns ? ["head has lost more runs than base: that is no pass"] : []),
+    ...(hasLostRuns ? ["head has more unusable runs than base, so it cannot pass"] : []),
     ...leftOutTexts("base", base),
     ...leftOutTexts("head", head),
     ...omissions,
@@ -104,7 +114,10 @@ export function judgeSets(base: RunSet, head: RunSet, options: JudgementOptions)
   };
 }
 
-/** Corrects the verdict on a metric if head did other work than base, or left it for later. */
+/**
+ * Corrects the verdict on a metric if head did different work than base, or deferred work by
+ * postponing compactions.
+ */
 function checkWork(
   metric: MetricVerdict,
   sets: readonly [base: RunSet, head: RunSet],
@@ -126,17 +139,19 @@ function checkWork(
   const countUndone = (side: "base" | "head") =>
     rate[side].values.length - settled[side].values.length;
   if (countUndone("head") > countUndone("base")) {
-    return { ...metric, verdict: "insufficient", reason: "head leaves compactions undone" };
+    return { ...metric, verdict: "insufficient", reason: "head leaves compactions unfinished" };
   }
-  // Both rates share the noise of a run, so half of the smallest change that counts is no chance.
+  // The plain and the settled rate share the noise of the same run, so a gap of half the minimum
+  // change between them is already significant.
   const isPostponed = divideMedians(rate) / divideMedians(settled) > 1 + rules.minChange / 2;
   if (!isPostponed || judge([settled], rules)[0]!.verdict === "improved") return metric;
   return { ...metric, verdict: "unchanged", reason: POSTPONES };
 }
 
-const POSTPONES = "head postpones compactions, and a gain in settledOpsPerSec is not established";
+const POSTPONES =
+  "head postpones compactions, and settledOpsPerSec shows no significant improvement";
 
-/** Returns head / base; NaN without runs. */
+/** Returns the ratio of head's median to base's, or NaN if either has no runs. */
 function divideMedians({ base, head }: MetricPair): number {
   return (summarizeRuns(head) ?? Number.NaN) / (summarizeRuns(base) ?? Number.NaN);
 }
@@ -145,30 +160,30 @@ function divideMedians({ base, head }: MetricPair): number {
 const LEFT_OUT_MAX = 5;
 
 function leftOutTexts(side: string, { leftOut }: RunSet): string[] {
-  const more = leftOut.length > LEFT_OUT_MAX ? [`${leftOut.length} in all in ${side}`] : [];
-  return [
-    ...leftOut.slice(0, LEFT_OUT_MAX).map((why) => `not counted in ${side}: ${why}`),
-    ...more,
-  ];
+  const more =
+    leftOut.length > LEFT_OUT_MAX ? [`${leftOut.length} runs excluded from ${side} in total`] : [];
+  return [...leftOut.slice(0, LEFT_OUT_MAX).map((why) => `excluded from ${side}: ${why}`), ...more];
 }
 
-/** Metrics that the experiment of a result requests. */
+/** Returns the metrics listed in the `gate` field of the result's experiment. */
 function wantedBy({ gate }: RunSet): readonly Wanted[] | undefined {
   return gate?.map((text) => {
     const wanted = parseWanted(text);
     if (wanted !== undefined) return wanted;
-    const what = `\`gate\` of the experiment: ${explainMetric(text)}`;
-    throw new GateError("GATE_METRIC", `${what}, or name others with --metrics`);
+    const what = `invalid \`gate\` field in the experiment: ${explainMetric(text)}`;
+    throw new GateError("GATE_METRIC", `${what}, or select other metrics with --metrics`);
   });
 }
 
 /**
- * Excludes default metrics that are too noisy to judge, as p99 often is, so that they do not
- * prevent a verdict on the first metric of the same store and benchmark.
+ * Returns the metrics that determine the overall verdict. Default metrics that are too noisy to
+ * evaluate, as p99 often is, are excluded so that they do not block a verdict on the first metric
+ * of the same store and benchmark.
  */
 function counted(metrics: readonly MetricVerdict[]): readonly MetricVerdict[] {
   const first = new Map([...metrics].reverse().map((metric) => [metric.base.of, metric]));
-  // Once head is known to postpone compactions, only the rate that includes them can clear it.
+  // If head postpones compactions, only the settled rate, which includes them, can show that it has
+  // not regressed.
   const postponing = metrics.flatMap(({ reason, base }) => (reason === POSTPONES ? [base.of] : []));
   return metrics.filter((metric) => {
     if (metric.isAdded && postponing.includes(metric.base.of)) return true;
@@ -178,10 +193,12 @@ function counted(metrics: readonly MetricVerdict[]): readonly MetricVerdict[] {
 
 function nothingInCommon(base: RunSet, head: RunSet): string {
   const empty = [base, head].find(({ metrics }) => metrics.length === 0);
-  if (empty !== undefined)
-    return `"${empty.title}" has no runs that measured anything: measure it again`;
+  if (empty !== undefined) return `"${empty.title}" has no usable runs; measure it again`;
   const names = ({ metrics }: RunSet) => [...new Set(metrics.map(({ of }) => of))].join(", ");
-  return `nothing was measured on both sides: base has ${names(base)}; head has ${names(head)}`;
+  return (
+    "base and head have no measurements in common: base has " +
+    `${names(base)}; head has ${names(head)}`
+  );
 }
 
 /** All differences between two sets other than the code, one per line. */
@@ -205,7 +222,7 @@ function changed(
     .map((name) => `${name}: ${base[name] ?? "none"} in base, ${head[name] ?? "none"} in head`);
 }
 
-/** Settings are JSON, in which the order of keys has no meaning. */
+/** Compares two values. Settings are JSON, so the order of their keys is ignored. */
 function isSame(base: string | undefined, head: string | undefined): boolean {
   if (base === head) return true;
   if (!base?.startsWith("{") || !head?.startsWith("{")) return false;
@@ -224,7 +241,7 @@ function changedConditions(base: MetricRuns, head: MetricRuns): string[] {
   return [`${base.of}: ${of(before)} in base, ${of(after)} in head`];
 }
 
-/** Ways to count failed operations that base and head may have and still be compared. */
+/** For each way of counting failed operations, the ways that it can be compared with. */
 const ALIKE: Readonly<Record<FailedOperations, readonly FailedOperations[]>> = {
   none: ["none", "left out", "unknown"],
   "left out": ["none", "left out"],
@@ -233,9 +250,9 @@ const ALIKE: Readonly<Record<FailedOperations, readonly FailedOperations[]>> = {
 };
 const COUNTING: Readonly<Record<FailedOperations, string>> = {
   none: "no operation failed",
-  "left out": "failed operations do not count as speed",
-  unknown: "failed operations may count as speed",
-  counted: "failed operations count as speed",
+  "left out": "failed operations are excluded from throughput",
+  unknown: "failed operations may be included in throughput",
+  counted: "failed operations are included in throughput",
 };
 
 function changedCounting(base: MetricRuns, head: MetricRuns): string[] {
@@ -245,9 +262,12 @@ function changedCounting(base: MetricRuns, head: MetricRuns): string[] {
   return [`${base.of}: ${COUNTING[before]} in base, ${COUNTING[after]} in head`];
 }
 
-/** For point 5: a change is likely if it would be certain at this error rate. */
+/** A change is likely if it is significant at this level. See condition 5 at `compareMetrics`. */
 const LIKELY_ALPHA = 0.05;
-/** For point 6: an unchanged metric must exclude a change by this factor, either way. */
+/**
+ * For a metric to be unchanged, a change by this factor in either direction must be ruled out. See
+ * condition 6 at `compareMetrics`.
+ */
 const RULED_OUT = 2;
 
 export interface MetricVerdict extends MetricPair {
@@ -256,18 +276,18 @@ export interface MetricVerdict extends MetricPair {
   /** Head / base; undefined when a side has no runs or a value of 0. */
   readonly ratio: number | undefined;
   readonly interval: readonly [low: number, high: number] | undefined;
-  /** Two-sided p of this metric alone; 1 when it could not be tested. */
+  /** The uncorrected two-sided p-value of this metric; 1 if it could not be tested. */
   readonly p: number;
   /** The p value corrected for the number of metrics. */
   readonly adjustedP: number;
   readonly verdict: GateVerdict;
-  /** Explanation, if the figures do not suffice. */
+  /** An explanation, if the numbers alone do not explain the verdict. */
   readonly reason?: string;
   /** For `insufficient`: approximate number of runs per side that would suffice. */
   readonly runsNeeded?: number;
-  /** The strictest limit that head exceeds, and the value with which it does. */
+  /** The strictest limit that head violates, and the violating value. */
   readonly beyond?: { readonly limit: number; readonly value: number };
-  /** For `insufficient`: whether the reason is point 6. */
+  /** For `insufficient`: whether the runs vary too much (condition 6 at `compareMetrics`). */
   readonly scatters?: true;
 }
 
@@ -275,13 +295,13 @@ export interface MetricVerdict extends MetricPair {
  * Compares two sets of runs.
  *
  * The sample is the run, since operations within one run are not independent. A metric has
- * regressed or improved only if all of these hold; each alone causes false alarms:
+ * regressed or improved only if all of these hold; any one of them alone would cause false alarms:
  *  1. The rank-sum test finds a difference, corrected for the number of metrics; for pairs of runs,
  *     the signed-rank test.
  *  2. The confidence interval of the change excludes "no change".
  *  3. The change is large enough to matter.
- * A metric has also regressed when its median exceeds a given limit. Metrics that only head has are
- * new, and compared only with their limit.
+ * A metric has also regressed when its median exceeds a given limit. Metrics that exist only in
+ * head are new, and are compared only with their limit.
  *
  * Otherwise it is unchanged, unless the data is insufficient for that:
  *  4. There are so few runs that no difference could have been found, however large.
@@ -290,9 +310,10 @@ export interface MetricVerdict extends MetricPair {
  *
  * The metrics that the gate adds for benchmarks that write are corrected among themselves, so that
  * they do not raise the number of runs that the others need. The tests are two-sided and only one
- * side is an alarm, so each of the two families spends about half of `alpha` on false alarms.
+ * side is an alarm, so each of the two families of tests has a false alarm rate of about half of
+ * `alpha`.
  *
- * @param pairs the metrics, which must be selected without looking at the figures
+ * @param pairs the metrics, which must be selected without looking at their values
  */
 export function judge(pairs: readonly MetricPair[], rules: GateRules): MetricVerdict[] {
   const test = rules.isPaired ? PAIRED : UNPAIRED;
@@ -327,14 +348,14 @@ function isCompared({ isLimitOnly, isNew }: MetricPair): boolean {
   return !(isLimitOnly || isNew);
 }
 
-/** Returns the metrics that share the allowed error with a metric. */
+/** Returns the family of tests that a metric belongs to for the multiple-comparison correction. */
 export function findFamily(pair: MetricPair, pairs: readonly MetricPair[]): MetricPair[] {
   return pairs.filter((each) => isCompared(each) && each.isAdded === pair.isAdded);
 }
 
 /** A test that compares two samples. */
 interface Test {
-  /** Two-sided. */
+  /** Returns the two-sided p-value. */
   p(base: readonly number[], head: readonly number[]): number;
   shift(base: readonly number[], head: readonly number[], error: number): Shift;
   /** The lowest p possible for samples of these sizes. */
@@ -359,7 +380,9 @@ function ratiosOf(base: readonly number[], head: readonly number[]): number[] {
 
 const NO_SHIFT = { ratio: undefined, interval: undefined };
 
-/** The verdict over all metrics: the worst, where unknown counts as worse than good. */
+/**
+ * Returns the worst verdict of all metrics. `insufficient` ranks as worse than any passing verdict.
+ */
 export function combineVerdicts(
   metrics: readonly MetricVerdict[],
   hasLostRuns: boolean,
@@ -371,14 +394,17 @@ export function combineVerdicts(
   return order.find((each) => verdicts.includes(each)) ?? "unchanged";
 }
 
-/** Runs per side with which the test can detect a difference at this error at all. */
+/**
+ * Returns the minimum number of runs per side with which the test can reach the significance level
+ * `error`.
+ */
 export function fewestRuns(error: number, test: Pick<Test, "lowestP"> = UNPAIRED): number {
   let runs = 1;
   while (test.lowestP(runs, runs) > error) runs++;
   return runs;
 }
 
-/** The relative change for the worse: 0.25 is a quarter; negative when better. */
+/** Returns the relative regression: 0.25 means 25 % worse, and a negative value means better. */
 export function worseBy({ base }: Pick<MetricPair, "base">, ratio: number): number {
   const { better } = getMetric(base);
   if (better === undefined) return Math.max(ratio, 1 / ratio) - 1;
@@ -388,7 +414,7 @@ export function worseBy({ base }: Pick<MetricPair, "base">, ratio: number): numb
 type Found = Omit<MetricVerdict, "verdict">;
 type Ended = Pick<MetricVerdict, "verdict" | "reason" | "runsNeeded" | "scatters" | "beyond">;
 
-/** Undefined when the limit does not decide the verdict. */
+/** Checks head against the metric's limits. Returns undefined if they do not decide the verdict. */
 function againstLimit({ head, limits = [], isLimitOnly, gap }: Found): Ended | undefined {
   const value = summarizeRuns(head);
   if (limits.length === 0 || value === undefined) return undefined;
@@ -399,26 +425,29 @@ function againstLimit({ head, limits = [], isLimitOnly, gap }: Found): Ended | u
   });
   if (broken !== undefined) {
     const beyond = { limit: broken.value, value };
-    return { verdict: "regressed", reason: `${what} is beyond ${describe(broken)}`, beyond };
+    return { verdict: "regressed", reason: `${what} violates ${describe(broken)}`, beyond };
   }
   if (!isLimitOnly) return undefined;
   if (gap !== undefined) return { verdict: "insufficient", reason: gap };
   return { verdict: "unchanged", reason: `${what} is within ${describe(limits[0]!)}` };
 }
 
-/** A value of 0 has no ratio. */
+/** Whether there are runs and all values are positive. A ratio is undefined for a value of 0. */
 function isTestable({ values }: MetricRuns): boolean {
   return values.length > 0 && values.every((value) => value > 0);
 }
 
-/** A rate or a latency of 0 is no measurement, but 0 errors or 0 bytes are. */
+/** Whether the metric has valid zeros, such as 0 errors. A rate or latency of 0 is not valid. */
 function hasZeros({ base, head, gap }: MetricPair): boolean {
   if (gap !== undefined || base.values.length === 0 || head.values.length === 0) return false;
   const { kind } = getMetric(base);
   return kind !== "rate" && kind !== "latency" && !(isTestable(base) && isTestable(head));
 }
 
-/** Without an interval, only the rank test and the means remain. Undefined without zeros. */
+/**
+ * Compares a metric that has zero values, using only the rank test and the means, because no ratio
+ * or interval exists. Returns undefined if there are no zeros.
+ */
 function compareWithZeros(found: Found, rules: GateRules): Ended | undefined {
   if (!hasZeros(found)) return undefined;
   const { base, head, adjustedP } = found;
@@ -432,9 +461,11 @@ function compareWithZeros(found: Found, rules: GateRules): Ended | undefined {
   }
   const isZero = ({ values }: MetricRuns) => values.every((value) => value === 0);
   if (isZero(head) && (isZero(base) || metric.better === "lower")) {
-    return { verdict: "unchanged", reason: "it is 0 in every run of head" };
+    return { verdict: "unchanged", reason: "the value is 0 in every run of head" };
   }
-  const reason = "it is 0 in some runs, so no change is ruled out; add runs, or give it a limit";
+  const reason =
+    "the value is 0 in some runs, so a change cannot be ruled out; " +
+    "add runs, or set a limit for this metric";
   return { verdict: "insufficient", reason };
 }
 
@@ -453,15 +484,15 @@ function untestable({ base, head, ratio, isNew, gap }: Found): Ended | undefined
   if (gap !== undefined) return { verdict, reason: gap };
   const isMeasured = isTestable(head) || hasZeros({ name: head.name, base: head, head });
   if (isNew && isMeasured) {
-    return { verdict: "new", reason: "it came with head: there is nothing to compare it with" };
+    return { verdict: "new", reason: "new in head, so there is nothing to compare it with" };
   }
-  if (isNew) return { verdict, reason: "it came with head, and no run of it counts" };
-  if (base.values.length === 0) return { verdict, reason: "no run of base counts" };
-  if (head.values.length === 0) return { verdict, reason: "no run of head counts" };
+  if (isNew) return { verdict, reason: "new in head, but has no usable run" };
+  if (base.values.length === 0) return { verdict, reason: "base has no usable run" };
+  if (head.values.length === 0) return { verdict, reason: "head has no usable run" };
   if (!isTestable(base) || !isTestable(head)) {
-    return { verdict, reason: "it is 0 in some runs, which is neither a time nor a rate" };
+    return { verdict, reason: "the value is 0 in some runs, which is not a valid time or rate" };
   }
-  return { verdict, reason: "of some pairs only one run counts" };
+  return { verdict, reason: "some pairs have only one usable run" };
 }
 
 /** @param metrics number of compared metrics */
@@ -473,7 +504,7 @@ function verdictOf(found: Found, rules: GateRules, metrics: number): Ended {
   const runs = Math.min(base.values.length, head.values.length);
   const lowest = test.lowestP(base.values.length, head.values.length);
   if (interval === undefined || lowest > alpha / metrics) {
-    const reason = `${runsText(runs)} cannot show a difference, however large it is`;
+    const reason = `no difference, however large, can be detected with only ${runsText(runs)}`;
     return { verdict: "insufficient", reason, runsNeeded: fewestRuns(alpha / metrics, test) };
   }
   const isLarge = Math.max(ratio, 1 / ratio) >= 1 + minChange;
@@ -483,8 +514,9 @@ function verdictOf(found: Found, rules: GateRules, metrics: number): Ended {
     return { verdict: isWorse ? "regressed" : "improved" };
   }
   if (isLarge && isWorse && adjustedP <= LIKELY_ALPHA) {
-    const reason = `it looks ${percentText(worseBy(found, ratio))} worse, which may yet be chance`;
-    // The width of an interval is inversely proportional to the root of the number of runs.
+    const reason =
+      `appears ${percentText(worseBy(found, ratio))} worse, ` + "but this may be due to chance";
+    // The width of an interval is inversely proportional to the square root of the number of runs.
     const width = Math.log(interval[1] / interval[0]) / 2;
     const runsNeeded = Math.max(runs + 1, Math.ceil(runs * (width / Math.log(ratio)) ** 2));
     return { verdict: "insufficient", reason, runsNeeded };
@@ -493,7 +525,7 @@ function verdictOf(found: Found, rules: GateRules, metrics: number): Ended {
   if (largest < Math.max(RULED_OUT, 1 + minChange)) return { verdict: "unchanged" };
   return {
     verdict: "insufficient",
-    reason: "its runs differ so much that twice as good or bad would not be seen; make them longer",
+    reason: "the runs vary too much to detect even a twofold change; use longer runs",
     scatters: true,
   };
 }

@@ -1,5 +1,5 @@
-// Formats a judgement: a table for the terminal, Markdown for the page of a CI job, JSON for
-// programs, JUnit and annotations for test reports.
+// Formats the gate's evaluation: a table for the terminal, Markdown for the page of a CI job, JSON
+// for programs, JUnit and annotations for test reports.
 
 import { junitReport } from "../../../reports/files/junit.ts";
 import type { GateDocument } from "../../../reports/model/gate.ts";
@@ -20,7 +20,8 @@ const MARKS = {
 export function judgementText(judgement: Judgement): string {
   const table = alignCells([HEAD, ...judgement.metrics.map(cells)]);
   const lines = [...table, "", ...remarks(judgement), headline(judgement), ""].map(oneLine);
-  // Tables do not wrap, and users search for plain spaces.
+  // Narrow no-break spaces become plain spaces: tables do not wrap, and users search for plain
+  // ones.
   return lines.join("\n").replaceAll("\u202f", " ");
 }
 
@@ -39,11 +40,11 @@ export function judgementMarkdown(judgement: Judgement): string {
   ].join("\n");
 }
 
-/** `regressed: hashlog readrandom p99 +23.1 %` */
+/** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */
 function headline({ verdict, metrics }: Judgement): string {
   const those = metrics.filter((metric) => metric.verdict === verdict);
   const untold = metrics.filter((metric) => metric.verdict === "insufficient").length;
-  const rest = untold === 0 || verdict === "insufficient" ? "" : `; ${untold} not told`;
+  const rest = untold === 0 || verdict === "insufficient" ? "" : `; ${untold} inconclusive`;
   if (verdict === "unchanged") {
     const seen = those.flatMap((each) => each.interval?.map((end) => worseBy(each, end)) ?? []);
     const worst = Math.max(0, ...seen);
@@ -64,27 +65,30 @@ function whatOf(metric: MetricVerdict): string {
   return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : changeText(metric);
 }
 
-/** Reasons and remedies for each metric that needs them, then the omissions of the judgement. */
+/**
+ * Lists the reasons and advice for the metrics that have any, followed by the differences and
+ * notes.
+ */
 function remarks({ metrics, differences, notes, rules }: Judgement): string[] {
   const reasons = Object.groupBy(metrics, reasonText);
   delete reasons[""];
-  const confidence = `interval of ${Number((100 * (1 - rules.alpha)).toFixed(3))} %`;
-  const floor = `changes below ${Number((100 * rules.minChange).toFixed(3))} % do not count`;
+  const confidence = `${Number((100 * (1 - rules.alpha)).toFixed(3))} % confidence interval`;
+  const floor = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
   return [
     ...Object.entries(reasons).map(
       ([reason, those]) => `${those!.map(({ name }) => name).join(", ")}: ${reason}`,
     ),
-    ...differences.map((line) => `different on purpose: ${line}`),
+    ...differences.map((line) => `allowed difference: ${line}`),
     ...notes,
     `The change is the median over all pairs of runs, with its ${confidence}; ${floor}.`,
   ];
 }
 
-/** Empty when the figures suffice. */
+/** Returns an empty string if the verdict needs no explanation. */
 function reasonText({ reason, runsNeeded }: MetricVerdict): string {
   if (reason === undefined) return "";
   if (runsNeeded === undefined) return reason;
-  return `${reason}; it takes about ${formatCount(runsNeeded)} runs a side`;
+  return `${reason}; about ${formatCount(runsNeeded)} runs per side are needed`;
 }
 
 function cells(metric: MetricVerdict): string[] {

@@ -6,7 +6,7 @@ import { loadEngine } from "../../../engines/registry.ts";
 import { UNKNOWN_ENGINE } from "./gate-error.ts";
 
 answerToOwnName();
-// An engine that exists but does not load is known; its first run reports the error.
+// An engine that exists but fails to load counts as known; its first run reports the error.
 const isUnknown = await loadEngine(process.argv[2]!).then(
   () => false,
   (error) => error.code === "ENGINE_UNKNOWN",

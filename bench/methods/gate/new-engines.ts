@@ -1,12 +1,12 @@
-// Detects engines and experiments that are new in head, so that base has nothing to compare with.
+// Detects engines and experiments that are new in head, and so cannot be measured in base.
 //
 // Steps:
-//  1. Before base is built, everything without a source in base is new (`dist/mine.js` comes from
-//     `src/mine.ts`). Its build script is often new too, so base might not build.
-//  2. After the build, base is asked for the other engines as `--engines` would ask. An engine that
-//     it does not know is new as well,
-//  3. unless base has its source but not its output. Then the build command is missing, and a gate
-//     that considered the engine new would always pass.
+//  1. Before base is built, anything whose source file is missing from base is new (`dist/mine.js`
+//     comes from `src/mine.ts`). Its build script is often new too, so base might not build.
+//  2. After the build, each remaining engine is resolved in base the same way as for `--engines`.
+//     An engine that cannot be resolved is also new.
+//  3. The exception is an engine whose source exists in base but whose build output does not. Then
+//     the build command is missing, and a gate that treated the engine as new would always pass.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -27,9 +27,10 @@ export interface NewEngineOptions {
 }
 
 /**
- * The arguments for measuring base: those of head without new engines. Undefined when none is left.
+ * Returns the arguments for measuring base: those of head, minus the new engines. Returns undefined
+ * if nothing is left to measure.
  *
- * @throws GateError GATE_RUN when base was not or cannot be built
+ * @throws GateError GATE_RUN if base was not or cannot be built
  */
 export async function wordsOfBase(
   words: readonly string[],
@@ -50,7 +51,10 @@ export async function wordsOfBase(
   return without(old, (name) => added.has(name));
 }
 
-/** Names of the engines in `engines`, or of the experiment in `run` if it is a file. */
+/**
+ * Returns the engines of an `engines` command that are not built in, or the experiment file of a
+ * `run` command.
+ */
 function measured(words: readonly string[]): readonly string[] {
   if (words[0] === "run") return words.slice(1).filter((word) => /\.[a-z]\w*$/i.test(word));
   const list = words[engineList(words)] ?? "";
@@ -58,7 +62,10 @@ function measured(words: readonly string[]): readonly string[] {
   return names.map((name) => name.trim()).filter((name) => !engineNames().includes(name));
 }
 
-/** Index of `--engines a,b` or `--engines=a,b`; -1 when absent. */
+/**
+ * Returns the index of the argument that holds the list in `--engines a,b` or `--engines=a,b`, or
+ * -1 if there is none.
+ */
 function engineList(words: readonly string[]): number {
   const at = words.findIndex((word) => /^--engines(?:=|$)/.test(word));
   return words[at] === "--engines" ? at + 1 : at;
@@ -89,7 +96,7 @@ async function isNew(
   if (isExperiment && fs.existsSync(there!)) return false;
   if (!isExperiment) {
     if (await isKnown(name, base, signal)) return false;
-    // A name that neither version knows is a typing error, which the first run reports.
+    // A name that is unknown in both versions is a typo, which the first run reports.
     if (!(await isKnown(name, head, signal))) return false;
     if (!isFile || fs.existsSync(there!)) return true;
   }
@@ -97,8 +104,11 @@ async function isNew(
   const origins = sources.filter((file) => isSourceOf(file, name));
   const isOld = origins.some((file) => fs.existsSync(path.join(base, file)));
   if (isWritten || (origins.length > 0 && !isOld)) return true;
-  const cure = "commit it, or name the command that makes it in both (--build)";
-  throw new GateError("GATE_RUN", `base has no ${name} when it is built, and head has: ${cure}`);
+  const cure = "commit the file, or use --build with a command that generates it in both versions";
+  throw new GateError(
+    "GATE_RUN",
+    `after the build, ${name} exists in head but not in base; ${cure}`,
+  );
 }
 
 async function isKnown(name: string, dir: string, signal: AbortSignal): Promise<boolean> {

@@ -8,9 +8,12 @@ import { normalBelow } from "../../../reports/analysis/distributions.ts";
 const EXACT_MAX = 50;
 
 interface RankSum {
-  /** 0 to the product of the sizes, in steps of 0.5. */
+  /** The U statistic: from 0 to the product of the sample sizes, in steps of 0.5. */
   readonly u: number;
-  /** Probability of this U or a lower one without a difference; below, of this or a higher one. */
+  /**
+   * The probability of this U or a lower one under the null hypothesis. `greater` is the upper
+   * tail.
+   */
   readonly less: number;
   readonly greater: number;
   readonly twoSided: number;
@@ -24,13 +27,14 @@ interface RankSum {
  *  1. U is the number of pairs (a, b) in which a is larger; a tie counts as half a pair.
  *  2. Up to EXACT_MAX values per side, count how many partitions of the pooled values into samples
  *     of these sizes give each U (Klotz, 1966, for ties). Groups of equal values are processed in
- *     ascending order: those in the first sample exceed all previous ones in the second.
- *  3. Beyond, use the normal distribution with corrections for ties and continuity.
+ *     ascending order: a value in the first sample exceeds all values of the second sample from
+ *     earlier groups.
+ *  3. For larger samples, use the normal distribution with corrections for ties and continuity.
  *
- * @param a any numbers but NaN; neither sample is empty
+ * @param a any numbers except NaN; neither sample may be empty
  */
 export function mannWhitney(a: readonly number[], b: readonly number[]): RankSum {
-  assert(a.length > 0 && b.length > 0, "samples have values");
+  assert(a.length > 0 && b.length > 0, "both samples must be non-empty");
   const groups = tieGroups(a, b);
   const u = uOf(groups);
   const isExact = Math.max(a.length, b.length) <= EXACT_MAX;
@@ -41,8 +45,8 @@ export function mannWhitney(a: readonly number[], b: readonly number[]): RankSum
 }
 
 /**
- * Without ties: the highest number of pairs that U is below with a probability of at most `tail`; 0
- * when there is none. A confidence interval excludes this many pairwise differences at each end.
+ * Returns the critical value of U without ties: the largest k for which P(U < k) <= `tail`, or 0 if
+ * there is none. A confidence interval excludes k pairwise differences at each end.
  */
 function pairsBeyond(sizeA: number, sizeB: number, tail: number): number {
   if (Math.max(sizeA, sizeB) > EXACT_MAX) {
@@ -58,7 +62,10 @@ function pairsBeyond(sizeA: number, sizeB: number, tail: number): number {
   return pairs;
 }
 
-/** The lowest two-sided p for samples of these sizes: all of one are above the other. */
+/**
+ * Returns the lowest possible two-sided p for these sample sizes, which occurs when the samples do
+ * not overlap.
+ */
 export function lowestP(sizeA: number, sizeB: number): number {
   let ways = 1;
   for (let i = 1; i <= sizeA; i++) ways *= (sizeB + i) / i;
@@ -84,7 +91,7 @@ function tieGroups(a: readonly number[], b: readonly number[]): TieGroup[] {
   return [...counts].sort(([x], [y]) => x - y).map(([, group]) => group);
 }
 
-/** Implements step 1. */
+/** Computes U (step 1 of `mannWhitney`). */
 function uOf(groups: readonly TieGroup[]): number {
   let u = 0;
   let belowInB = 0;
@@ -107,7 +114,8 @@ function exactTails(
   const at = isTied ? 2 * u : u;
   const sum = (from: number, to: number) =>
     law.subarray(from, to).reduce((chance, each) => chance + each, 0);
-  // Each tail is summed from its own end, since 1 - the other would lose small values in rounding.
+  // Each tail is summed directly, because computing it as 1 minus the other tail would lose small
+  // values to rounding.
   return [Math.min(1, sum(0, at + 1)), Math.min(1, sum(at, law.length))];
 }
 
@@ -124,14 +132,16 @@ function untiedLaw(sizeA: number, sizeB: number): Float64Array {
 }
 
 /**
- * Step 2: the probabilities of `steps` times U = 0, 1, 2, ...
+ * Computes the exact distribution (step 2 of `mannWhitney`): the probabilities that `steps` * U is
+ * 0, 1, 2, ...
  *
- * @param sizes of the groups of equal values, in ascending order of value
- * @param steps per unit of U: 2 with ties, else 1
+ * @param sizes the sizes of the groups of equal values, in ascending order of value
+ * @param steps array slots per unit of U: 2 with ties, otherwise 1
  */
 function lawOf(sizes: readonly number[], sizeA: number, sizeB: number, steps: 1 | 2): Float64Array {
   const width = steps * sizeA * sizeB + 1;
-  // ways[k][v]: partitions with k values in the first sample so far, and `steps` times U = v.
+  // ways[k][v] is the number of partitions so far with k values in the first sample and `steps` * U
+  // = v.
   let ways = emptyWays(sizeA, width);
   ways[0]![0] = 1;
   let dealt = 0;
@@ -164,7 +174,7 @@ function emptyWays(sizeA: number, width: number): Float64Array[] {
   return Array.from({ length: sizeA + 1 }, () => new Float64Array(width));
 }
 
-/** Implements step 3. */
+/** Approximates both tails with the normal distribution (step 3 of `mannWhitney`). */
 function normalTails(
   groups: readonly TieGroup[],
   sizeA: number,
@@ -193,21 +203,21 @@ function normalLaw(
  * influences that affect both values of a pair alike. Returns the two-sided p.
  *
  * Steps:
- *  1. Rank the logarithms of the ratios by absolute value; equal ones share their ranks. Pairs
+ *  1. Rank the logarithms of the ratios by absolute value; ties get their average rank. Pairs
  *     without a difference are excluded.
- *  2. W is the sum of the ranks of positive logarithms. Without a difference each sign has the same
- *     probability: count all combinations, rank by rank.
+ *  2. W is the sum of the ranks of positive logarithms. Under the null hypothesis both signs are
+ *     equally likely, so its distribution is found by counting all combinations, rank by rank.
  *  3. The estimate is the median of the means of all pairs of these logarithms, including each with
- *     itself (Hodges and Lehmann, 1963). The interval excludes as many of them at each end as W is
- *     below with half of the allowed error.
+ *     itself (Hodges and Lehmann, 1963). The interval excludes k of these means at each end, where
+ *     k is the critical value of W for half the allowed error. See `computePairedShift`.
  *
- * @param ratios above 0
+ * @param ratios must be positive
  */
 export function signedRank(ratios: readonly number[]): number {
   const logs = ratios.map(Math.log).filter((log) => log !== 0);
   if (logs.length === 0) return 1;
   const sizes = logs.map(Math.abs).sort((a, b) => a - b);
-  // Ranks are doubled, so that shared ones are integers.
+  // Ranks are doubled so that the average ranks of ties are integers.
   const rankOf = (size: number) => sizes.indexOf(size) + sizes.lastIndexOf(size) + 2;
   const law = signedRankLaw(sizes.map(rankOf));
   const above = logs.reduce((sum, log) => sum + (log > 0 ? rankOf(log) : 0), 0);
@@ -217,7 +227,11 @@ export function signedRank(ratios: readonly number[]): number {
   return Math.min(1, 2 * tail);
 }
 
-/** The factor between head and base. @param error total of both ends of the interval */
+/**
+ * Estimates the ratio of head to base from paired runs, with its confidence interval.
+ *
+ * @param error the total error probability of both ends of the interval
+ */
 export function pairedShift(ratios: readonly number[], error: number): Shift {
   const logs = ratios.map(Math.log);
   const means = logs.flatMap((a, i) => logs.slice(i).map((b) => (a + b) / 2));
@@ -233,12 +247,18 @@ export function pairedShift(ratios: readonly number[], error: number): Shift {
   return { ratio: Math.exp(median), interval };
 }
 
-/** The lowest two-sided p for this many pairs: all have the same sign. */
+/**
+ * Returns the lowest possible two-sided p for this many pairs, which occurs when all differences
+ * have the same sign.
+ */
 export function lowestPairedP(pairs: number): number {
   return Math.min(1, 2 ** (1 - pairs));
 }
 
-/** Probabilities of the sums 0, 1, 2, ... when each rank is included or not. */
+/**
+ * Returns the probabilities of the rank sums 0, 1, 2, ... when each rank is included with
+ * probability 1/2.
+ */
 function signedRankLaw(ranks: readonly number[]): Float64Array {
   const law = new Float64Array(ranks.reduce((sum, rank) => sum + rank, 0) + 1);
   law[0] = 1;
@@ -260,17 +280,19 @@ export interface Shift {
 }
 
 /**
- * The factor between two samples: the estimate of Hodges and Lehmann (Annals of Mathematical
- * Statistics 34, 1963), with the interval that corresponds to the test of Mann and Whitney.
+ * Estimates the ratio between two samples with the estimator of Hodges and Lehmann (Annals of
+ * Mathematical Statistics 34, 1963), with the interval that corresponds to the test of Mann and
+ * Whitney.
  *
  * Steps:
- *  1. Compute all ratios of values of the one to values of the other.
+ *  1. Compute the ratio of every head value to every base value.
  *  2. The estimate is the median of these ratios.
- *  3. The interval excludes as many at each end as U is below with half of the allowed error. If
- *     the exact test finds a change at that error, the interval therefore excludes 1.
+ *  3. The interval excludes k ratios at each end, where k is the critical value of U for half the
+ *     allowed error. If the exact test finds a change at that error, the interval therefore
+ *     excludes 1.
  *
- * @param base above 0, as `head` is; neither is empty
- * @param error total of both ends of the interval: 0.05 for one of 95 %
+ * @param base positive values, like `head`; neither sample may be empty @param error the total
+ * error probability of both ends: 0.05 for a 95 % interval
  */
 export function shiftOf(base: readonly number[], head: readonly number[], error: number): Shift {
   const ratios = new Float64Array(base.length * head.length);

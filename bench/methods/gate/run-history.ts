@@ -1,18 +1,19 @@
 // Stores the runs of many commits in one SQLite file.
 //
-//  I1. A result is identified by start, commit, machine and configuration; adding it again has no
-//  effect.
-//  I2. A damaged file, or one that is not a history, is refused and left unchanged.
+// Invariants:
+//  I1. A result is identified by its start time, commit, machine and configuration. Adding it again
+//      has no effect.
+//  I2. A damaged file, or a file that is not a history, is rejected and left unchanged.
 //  I3. Several results are added atomically. Concurrent writers wait.
 
 import { DatabaseSync } from "node:sqlite";
 import { GateError } from "./gate-error.ts";
 import { findStoredMetric, isSpeed, type RunSet } from "./run-set.ts";
 
-/** Application id in the head of the file: "ring". */
+/** The application id in the SQLite header: "ring" in ASCII. */
 const APPLICATION_ID = 0x72696e67;
 const FORMAT_VERSION = 1;
-/** Maximum wait for another writer; each takes milliseconds. */
+/** The maximum time to wait for another writer. A write normally takes milliseconds. */
 const BUSY_TIMEOUT_MS = 10_000;
 
 const SQLITE_BUSY = 5;
@@ -30,8 +31,9 @@ const METRIC_COLUMNS = `(
   ) STRICT, WITHOUT ROWID`;
 
 /**
- * The table of all metrics but those of speed. Earlier releases ignore it, and would take such a
- * metric in `metrics` for a latency. Their files lack it until a result is added.
+ * The table for all metrics other than throughput and latency. It is separate because earlier
+ * releases would misread such a metric in the `metrics` table as a latency; they ignore this table.
+ * In files written by those releases, it is created when the next result is added.
  */
 const OTHER_METRICS = "other_metrics";
 
@@ -57,8 +59,9 @@ export interface StoredMetric {
   readonly machine: string;
   readonly configuration: string;
   readonly conditions: string;
-  /** Store and benchmark, as text. */
+  /** The store and benchmark, such as `hashlog readrandom`. */
   readonly subject: string;
+  /** Stored in the column `figure`. */
   readonly figure: string;
   readonly runs: readonly number[];
 }
@@ -75,7 +78,7 @@ export function addToHistory(file: string, sets: readonly RunSet[]): number {
   });
 }
 
-/** Ordered by the start of the results, then as in each result. */
+/** Returns all metrics, ordered by the start time of their result, then by their position in it. */
 export function readHistory(file: string): StoredMetric[] {
   return withDatabase(file, { readOnly: true }, (database) => {
     check(file, database);
@@ -83,7 +86,7 @@ export function readHistory(file: string): StoredMetric[] {
     const others = hasOthers ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
-        subject, figure, runs
+        subject, figure AS metricName, runs
       FROM (SELECT * FROM metrics ${others}) JOIN results ON results.id = result
       ORDER BY started_at, results.id, position`;
     const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
@@ -112,7 +115,8 @@ function insert(database: DatabaseSync, set: RunSet): boolean {
   });
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
   for (const [position, { of, figure, conditions, values, failed }] of metrics.entries()) {
-    // Apart from results of older versions, which count them as speed.
+    // The extra condition separates these results from those of older versions, which include
+    // failed operations in the throughput.
     const more = failed === "left out" ? ["failed operations left out"] : [];
     const texts = [JSON.stringify([...conditions, ...more]), JSON.stringify(values)];
     (isSpeed(figure) ? speed : others)!.run(lastInsertRowid, position, of, figure, ...texts);
@@ -125,8 +129,13 @@ function check(file: string, database: DatabaseSync): void {
   if (pragma(database, "application_id") !== APPLICATION_ID) throw foreign(file);
   const version = pragma(database, "user_version");
   if (version !== FORMAT_VERSION) {
-    const what = `${file} has format ${version}, and this ringbench reads ${FORMAT_VERSION}`;
-    throw new GateError("GATE_HISTORY_FOREIGN", `${what}: use the ringbench that wrote it`);
+    const what =
+      `${file} has format version ${version}, but this version of ` +
+      `ringbench reads ${FORMAT_VERSION}`;
+    throw new GateError(
+      "GATE_HISTORY_FOREIGN",
+      `${what}; use the version of ringbench that wrote the file`,
+    );
   }
   if (pragma(database, "quick_check") !== "ok") throw damaged(file);
 }
@@ -148,7 +157,9 @@ function transaction<T>(database: DatabaseSync, work: () => T): T {
   }
 }
 
-/** Opens and closes the file, and adds remedies to SQLite's errors. */
+/**
+ * Opens the database, runs `work` and closes it again. SQLite errors become GateErrors with advice.
+ */
 function withDatabase<T>(
   file: string,
   options: { readonly readOnly: boolean },
@@ -161,30 +172,32 @@ function withDatabase<T>(
   } catch (error) {
     const { errcode, message } = error as { readonly errcode?: number; readonly message: string };
     if (errcode === undefined) throw error;
-    // The upper bytes only add details.
+    // The low byte is the primary result code; the upper bytes only add detail.
     const code = errcode & 0xff;
     if (code === SQLITE_NOT_A_DATABASE) throw foreign(file);
     if (code === SQLITE_CORRUPT) throw damaged(file);
     const isBusy = code === SQLITE_BUSY;
-    const cure = isBusy ? "another process holds it: try again" : "see to its rights and its disk";
-    throw new GateError("GATE_HISTORY_FAILED", `${file} cannot be used (${message}): ${cure}`);
+    const cure = isBusy
+      ? "another process has locked the file, so try again"
+      : "check the file's permissions and the disk";
+    throw new GateError("GATE_HISTORY_FAILED", `cannot use ${file}: ${message}; ${cure}`);
   } finally {
     database?.close();
   }
 }
 
 function foreign(file: string): GateError {
-  const what = `${file} is no history of ringbench, and stays as it is`;
-  return new GateError("GATE_HISTORY_FOREIGN", `${what}: name another file`);
+  const what = `${file} is not a ringbench history and was left unchanged`;
+  return new GateError("GATE_HISTORY_FOREIGN", `${what}; use a different file`);
 }
 
 function damaged(file: string): GateError {
-  const what = `${file} is damaged, and stays as it is`;
-  const cure = "take a copy from before, or begin a new file and add the results again";
-  return new GateError("GATE_HISTORY_FAILED", `${what}: ${cure}`);
+  const what = `${file} is damaged and was left unchanged`;
+  const cure = "restore it from a backup, or start a new file and add the results again";
+  return new GateError("GATE_HISTORY_FAILED", `${what}; ${cure}`);
 }
 
-/** Equal records give equal texts, whatever the order of their keys. */
+/** Serialises a record with sorted keys, so that equal records produce equal strings. */
 function sortedJson(record: Readonly<Record<string, string>>): string {
   const entries = Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify(Object.fromEntries(entries));

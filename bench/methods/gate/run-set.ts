@@ -1,6 +1,6 @@
 // The data that a gate compares: the metrics of each run, by group of repeats.
 //
-// A set is read from a result, or from a baseline file, which contains nothing else.
+// A run set is read from a result or from a baseline file, which stores only this data.
 
 import {
   comparisonSets,
@@ -46,9 +46,9 @@ export interface RunSet {
   readonly machine: Readonly<Record<string, string>>;
   /** Settings that apply to all metrics, which must be equal too. */
   readonly configuration: Readonly<Record<string, string>>;
-  /** Metrics that the experiment requests, as written there; absent for none. */
+  /** The entries of the experiment's `gate` field, verbatim. Absent if there are none. */
   readonly gate?: readonly string[];
-  /** Runs whose speed is unusable, as `lsm workloada, run 3: 5 operations failed`. */
+  /** Describes each excluded run, such as `lsm workloada, run 3: 5 operations failed`. */
   readonly leftOut: readonly string[];
   readonly metrics: readonly MetricRuns[];
 }
@@ -57,24 +57,25 @@ export interface RunSet {
 export interface MetricRuns {
   /** Store, benchmark and metric: `hashlog readrandom p99`. */
   readonly name: string;
-  /** Store and benchmark: `hashlog readrandom`. */
+  /** The subject of the measurement, meaning its store and benchmark: `hashlog readrandom`. */
   readonly of: string;
-  /** The name in the table of metrics: `p99`. */
+  /** The metric's name in `METRICS`, such as `p99`. */
   readonly figure: string;
   readonly unit: MetricUnit;
   /** Conditions of the measurement, as text. */
   readonly conditions: readonly string[];
   /** One finite value for each included run, in their order. */
   readonly values: readonly number[];
-  /** How the figures count operations that failed; absent if none did. */
+  /** How the values account for failed operations. Absent if no operation failed. */
   readonly failed?: FailedOperations;
-  /** Why some runs are unusable for this metric only. Baselines do not keep it. */
+  /** Why some runs are unusable for this metric only. Not stored in baselines. */
   readonly problem?: string;
 }
 
 /**
- * The metrics of speed, by importance. Defaults are taken from these, and earlier releases accept
- * no others in baselines and histories. In open loop the rate is given, so it says little.
+ * The speed metrics (throughput and latency) in order of importance. The default metrics are chosen
+ * from these, and earlier releases accept no others in baselines and histories. In an open loop the
+ * rate is an input, so it ranks lower.
  */
 const SPEED_BY_LOOP = {
   closed: SPEED_METRICS,
@@ -86,8 +87,9 @@ export function isSpeed(name: string): boolean {
 }
 
 /**
- * The share of the reads that found their record. It is never gated: it shows whether two versions
- * did the same work, which a row of db_bench can show only next to another store.
+ * The fraction of reads that found their record. It is never gated, and only shows whether two
+ * versions did the same work. A db_bench row is checked for this only when its result includes
+ * another store to compare with.
  */
 export const FOUND_READS: Metric = {
   name: "foundReads",
@@ -102,7 +104,7 @@ export const FOUND_READS: Metric = {
   },
 };
 
-/** The share may depend on the speed, as with a concurrent writer, so the margin is wide. */
+/** The margin is wide because the fraction may depend on the speed, as with a concurrent writer. */
 const FOUND_DIFFERENCE_MAX = 0.2;
 
 /** Explains why versions with these values of `FOUND_READS` are not comparable, if they are not. */
@@ -110,10 +112,13 @@ export function describeOtherWork(before?: number, after?: number): string | und
   if (before === undefined || after === undefined) return undefined;
   if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX) return undefined;
   const [was, is] = [before, after].map((share) => Math.round(100 * share));
-  return `not comparable: ${is} % of the reads found their record, and ${was} % did before`;
+  return `not comparable: ${is} % of the reads found their record, compared with ${was} % before`;
 }
 
-/** Finds the definition of a stored metric. Returns undefined for one of a later release. */
+/**
+ * Finds the definition of a stored metric. Returns undefined for a metric that a later release
+ * added.
+ */
 export function findStoredMetric(name: string): Metric | undefined {
   return name === FOUND_READS.name ? FOUND_READS : findMetric(name);
 }
@@ -123,7 +128,7 @@ export function getMetric({ figure }: Pick<MetricRuns, "figure">): Metric {
   return findStoredMetric(figure)!;
 }
 
-/** Lists the metrics of speed by importance, then the rest of the table, then `others`. */
+/** Lists the speed metrics by importance, then the rest of `METRICS`, then `extraNames`. */
 function listMetrics(isOpenLoop: boolean, others: readonly string[]): Metric[] {
   const speed = SPEED_BY_LOOP[isOpenLoop ? "open" : "closed"];
   const names = new Set([...speed, ...METRICS.map(({ name }) => name), ...others.toSorted()]);
@@ -136,7 +141,10 @@ const CONFIGURATION = [
   "writerOpsPerSec",
 ];
 
-/** A metric without a direction, such as a statistic of an engine, must not change either way. */
+/**
+ * Whether the change is a regression. For a metric with no better direction, such as an engine
+ * statistic, any change is.
+ */
 export function isWorse({ better }: Metric, before: number, after: number): boolean {
   if (better === undefined) return after !== before;
   return better === "higher" ? after < before : after > before;
@@ -146,15 +154,19 @@ export function formatFigure(unit: MetricUnit, value: number | undefined): strin
   return value === undefined ? ABSENT : formatMetric(unit, value);
 }
 
-/** Returns the median, but the worst run for errors and the like, which a median would hide. */
+/**
+ * Returns the median. For counts such as errors it returns the worst run, which a median would
+ * hide.
+ */
 export function summarizeRuns(runs: Pick<MetricRuns, "figure" | "values">): number | undefined {
   return spread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"];
 }
 
-/** All metrics of the result by store and benchmark, the most important first. */
+/** Extracts all metrics of a result by store and benchmark, the most important first. */
 export function runSetOf(result: Result): RunSet {
   const { environment, title } = result;
-  // A history must not take a resumed result for the one that it continues.
+  // The resume time is used so that a history does not treat a resumed result as a duplicate of the
+  // interrupted one.
   const startedAt = resumeTimes(result).at(-1) ?? result.startedAt;
   const subjects = subjectsOf([result], [""]);
   const sets = comparisonSets([result], subjects);
@@ -173,7 +185,7 @@ export function runSetOf(result: Result): RunSet {
   const leftOut = result.rows.flatMap((row) => {
     const problem = findExclusion(row, OPS_PER_SEC);
     if (problem === undefined) return [];
-    // The reason for a failed run names the run.
+    // The reason for a failed run already includes the run number.
     const run = problem.kind === "failed" ? "" : `run ${row.run}: `;
     return `${row.engine} ${row.benchmark}, ${run}${problem.reason}`;
   });
@@ -199,7 +211,7 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
 
 function readGroup(of: string, metrics: readonly Metric[], group: Group): MetricRuns[] {
   const { rows } = group;
-  // Saved baselines and histories name the cache of every row, also where reports leave it out.
+  // Saved baselines and histories include the cache size for every row, even where reports omit it.
   const all = [...conditionsOf(rows[0]!, rows[0]!.cacheBytes), operationsText(group)];
   const conditions = all.filter((text) => text !== "");
   const timed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
@@ -224,15 +236,17 @@ function failedOf({ errors, succeeded }: Row): FailedOperations {
   return succeeded === undefined ? "counted" : "left out";
 }
 
-/** The one that says most for all of them together. */
+/**
+ * Combines how several runs count failed operations. The latest entry of `FAILED_OPERATIONS` wins.
+ */
 function failedIn(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
   const failed = FAILED_OPERATIONS.findLast((each) => all.includes(each)) ?? "none";
   return failed === "none" ? {} : { failed };
 }
 
 /**
- * The gate compares a store with itself under the same time limit and the same faults, so it
- * deliberately uses rows that have no other problem than these.
+ * The row problems that do not exclude a run. The gate compares a store with itself under the same
+ * time limit and the same faults, so these affect both sides equally.
  */
 const TOLERATED: readonly RowProblem["kind"][] = ["time limit", "errors under faults"];
 
@@ -240,7 +254,10 @@ function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
   return findRowProblems(row, metric).find(({ kind }) => !TOLERATED.includes(kind));
 }
 
-/** The requested number is a condition, since short runs include more warm-up effects. */
+/**
+ * Formats the requested number of operations. It is one of the conditions, because warm-up effects
+ * weigh more in short runs.
+ */
 function operationsText({ rows }: Group): string {
   const asked = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
   return asked.size === 1 ? `${[...asked][0]} operations` : "";
@@ -254,7 +271,7 @@ function configurationOf({ config }: Result): Record<string, string> {
   return Object.fromEntries(told.filter(([, text]) => !UNSET.has(text)));
 }
 
-/** For an experiment: the properties of all its workloads. */
+/** Returns the properties of all workloads of an experiment, by 1-based workload number. */
 function propertiesOf(config: Result["config"]): Record<string, unknown> {
   const parts = [config, ...((config.parts as Result["config"][] | undefined) ?? [])];
   const workloads = parts.flatMap(({ workload }) => (workload as Result["config"][]) ?? []);
@@ -262,7 +279,7 @@ function propertiesOf(config: Result["config"]): Record<string, unknown> {
   return Object.fromEntries(given.filter(([, properties]) => Object.keys(properties!).length > 0));
 }
 
-/** Texts of values that are unset or unchanged. */
+/** The string forms of values that are unset or at their default. */
 const UNSET: ReadonlySet<string> = new Set(["", "none", "{}", "true"]);
 
 function textOf(value: unknown): string {
@@ -283,7 +300,9 @@ function machineOf(environment: Environment): Record<string, string> {
   };
 }
 
-/** The variation between runs is far larger than this rounding. */
+/**
+ * Significant digits in a baseline. The variation between runs is far larger than this rounding.
+ */
 const DIGITS = 5;
 
 export function isBaseline(value: unknown): boolean {
@@ -291,8 +310,9 @@ export function isBaseline(value: unknown): boolean {
 }
 
 /**
- * A baseline file: the figures that a gate needs, small enough to be committed, with one line per
- * group. Additions to the format are allowed; any other change raises the version.
+ * Formats a baseline file: only the values that a gate needs, with one line per group, so that it
+ * is small enough to commit. Fields may be added to the format; any other change requires a new
+ * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
  */
 export function baselineText({ metrics, ...facts }: RunSet): string {
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
@@ -316,7 +336,7 @@ export function baselineText({ metrics, ...facts }: RunSet): string {
 
 /**
  * @param value parsed JSON of the file
- * @throws ReportError REPORT_SCHEMA when it is damaged, or has another version or other units
+ * @throws ReportError REPORT_SCHEMA if the file is damaged, or has an unsupported version or unit
  */
 export function parseBaseline(value: unknown, file: string): RunSet {
   const parsed = baselineSchema.safeParse(value);
@@ -327,13 +347,15 @@ export function parseBaseline(value: unknown, file: string): RunSet {
   }
   const { kind: _, baselineVersion: __, latencyUnit, groups, commit, gate, ...facts } = parsed.data;
   if (latencyUnit !== "ns") {
-    const message = `${file}: latencies in ${latencyUnit}, not in ns: make the baseline again`;
+    const message =
+      `${file}: latencies must be in ns, got ` + `${latencyUnit}; create the baseline again`;
     throw new ReportError("REPORT_SCHEMA", message, "latencyUnit");
   }
   const metrics = groups.flatMap(({ of, conditions, failed, ...group }) => {
     const stored = new Map(Object.entries({ ...group.metrics, ...group.figures }));
     const isOpenLoop = conditions.some((text) => text.startsWith("open loop"));
-    // Ignores the order of the file: programs that sort JSON keys would change the selection.
+    // The key order in the file is ignored, so that tools that sort JSON keys cannot change which
+    // metrics are selected.
     return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
       const values = stored.get(metric.name);
       if (values === undefined) return [];
@@ -348,7 +370,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
   };
 }
 
-/** Counts and shares stay exact, since a limit such as 99.9999 % depends on their last digits. */
+/** Counts and fractions are not rounded, because a limit such as 99.9999 % needs every digit. */
 function roundValues({ unit, values }: MetricRuns): readonly number[] {
   if (unit === "count" || unit === "share") return values;
   return values.map((value) => Number(value.toPrecision(DIGITS)));
@@ -357,23 +379,26 @@ function roundValues({ unit, values }: MetricRuns): readonly number[] {
 export interface Wanted {
   /** The original text. */
   readonly text: string;
-  /** A metric and words of the names of a store and a benchmark, in any order and all optional. */
+  /** The metric name and parts of the store and benchmark names, in any order. Each is optional. */
   readonly words: readonly string[];
   readonly limit?: Limit;
-  /** A fraction above 0. */
+  /** The smallest change that matters, as a fraction above 0. */
   readonly minChange?: number;
-  /** Whether the limit shows that no word is a metric, as in `memory < 5 ms`. */
+  /**
+   * Whether the limit's unit rules out that a token names a metric. In `memory < 5 ms`, `memory` is
+   * a store.
+   */
   readonly hasNoMetric?: true;
 }
 
-/** A value at the limit passes. */
+/** An absolute limit on a metric. A value equal to the limit passes. */
 export interface Limit {
   readonly side: "below" | "above";
   /** In the unit of the metric. */
   readonly value: number;
 }
 
-/** Finds the word that names a metric: one of speed if there is any, otherwise the last. */
+/** Finds the token that names a metric. Speed metrics take precedence, and the last match wins. */
 export function findMetricWord(
   words: readonly string[],
 ): { readonly index: number; readonly metric: Metric } | undefined {
@@ -384,21 +409,21 @@ export function findMetricWord(
   return named.findLast(({ index }) => isSpeed(words[index]!)) ?? named.at(-1);
 }
 
-/** What a comma in a number leaves as the next metric of a list: `000`, `5 ms`. */
+/** Matches the tail of a number that was split at its comma as if it were a list: `000`, `5 ms`. */
 const REST = /^\d+\s*[a-zµμ]{0,2}$/i;
-/** A word such as `level=0` may also be part of the name of a benchmark. */
+/** Matches `NAME = 0`. A token such as `level=0` may also be part of a benchmark name. */
 const EQUALS_ZERO = /^(.*?([^\s<>=]+))\s*=\s*0\s*%?$/;
 
 /**
  * Parses a metric to gate: `p99`, `readrandom p99`, with an absolute limit `p99 < 5 ms`, with its
- * own allowed change `p99 within 10 %`, or both. Undefined for any other text.
+ * own allowed change `p99 within 10 %`, or both. Returns undefined for any other text.
  */
 export function parseWanted(text: string): Wanted | undefined {
   const wanted = parseOrExplain(text);
   return typeof wanted === "string" ? undefined : wanted;
 }
 
-/** Explains why `parseWanted` refuses a text. */
+/** Explains why `parseWanted` rejects a text. */
 export function explainMetric(text: string): string {
   return String(parseOrExplain(text));
 }
@@ -407,18 +432,18 @@ function parseOrExplain(given: string): Wanted | string {
   const text = given.trim();
   const refuse = (why = "") => {
     const examples = "p99, readrandom p50, p99 < 5 ms, opsPerSec > 50k, memory within 10 %";
-    return `${quoted(given)} is no metric${why && `: ${why}`}; write ${examples}`;
+    return `invalid metric ${quoted(given)}${why && `: ${why}`}; examples: ${examples}`;
   };
-  if (REST.test(text)) return refuse("a comma begins the next one, so write 10,000 as 10000");
+  if (REST.test(text)) return refuse("commas separate metrics, so write 10,000 as 10000");
   const [, zero, last = ""] = EQUALS_ZERO.exec(text) ?? [];
   const isZero = findMetric(last)?.count !== undefined;
   if (!isZero && /\s=|=\s/.test(text.replace(/[<>]=/g, "<"))) {
-    return refuse("= is only for errors = 0, lostWrites = 0 and staleReads = 0");
+    return refuse("= is allowed only in errors = 0, lostWrites = 0 and staleReads = 0");
   }
   const statement = parseStatement(isZero ? `${zero} <= 0` : text);
   if (statement === undefined) return refuse();
   const { subject, limit: asked, within, ...others } = statement;
-  // Trends and other runs are for claims: a gate compares two results.
+  // Trends and references to other runs are valid only in claims; a gate compares two results.
   if (Object.keys(others).length > 0 || within?.of !== undefined) return refuse();
   const minChange = within && percentOf(within.tolerance);
   if ((minChange !== undefined && !(minChange > 0)) || subject.includes("%")) return refuse();
@@ -437,26 +462,27 @@ function parseOrExplain(given: string): Wanted | string {
   return explainSigns(asked.bound, COUNT_UNITS, false) ?? refuse(limit);
 }
 
-/** NaN for a text that is no percentage. */
+/** Parses a percentage into a fraction. Returns NaN if the text is not a percentage. */
 function percentOf(text: string): number {
   const [, number = "NaN"] = /^([\d.]+)\s*%$/.exec(text) ?? [];
   return Number(number) / 100;
 }
 
-/** Returns the reason if the limit does not fit the metric. */
+/** Returns an error message if the limit is not valid for the metric. */
 function parseLimit(
   { sign, bound }: { readonly sign: "<" | ">"; readonly bound: string },
   metric: Metric,
 ): Limit | string {
   const { name, better, kind, unit } = metric;
   if (better === (sign === "<" ? "higher" : "lower")) {
-    return `a ${better} ${name} is better, so its limit needs ${sign === "<" ? ">" : "<"}`;
+    return `a ${better} ${name} is better, so its limit must use ${sign === "<" ? ">" : "<"}`;
   }
   const value = parseMetricValue(bound, metric);
   if (typeof value === "string") return value;
   const mayBeZero = kind !== "rate" && kind !== "latency";
-  if (value < 0 || (value === 0 && !mayBeZero)) return `no ${name} is ${bound}`;
-  // Read as 500 %, a forgotten percent sign would let every version pass.
-  if (unit === "share" && value > 1 && !bound.endsWith("%")) return `write ${bound} %`;
+  if (value < 0 || (value === 0 && !mayBeZero)) return `${name} cannot be ${bound}`;
+  // Without its percent sign, 5 would be read as 500 %, and every version would pass.
+  if (unit === "share" && value > 1 && !bound.endsWith("%"))
+    return `the percent sign is missing, so write ${bound} %`;
   return { side: sign === "<" ? "below" : "above", value };
 }

@@ -19,41 +19,51 @@ export interface MetricPair {
   readonly head: MetricRuns;
   /** Limits for head, the strictest first. */
   readonly limits?: readonly Limit[];
-  /** Replaces the value in the rules. */
+  /** Overrides `minChange` of the gate's rules. */
   readonly minChange?: number;
-  /** Whether it was also named without `within`, so that the general floor applies too. */
+  /**
+   * Whether the metric was also requested without `within`, so that the general `minChange` applies
+   * too.
+   */
   readonly isAlsoPlain?: true;
   /** Whether the user requested the metric by name. */
   readonly isWanted?: true;
   /** Whether head is compared only with the limit, not with base. */
   readonly isLimitOnly?: true;
-  /** Whether base lacks the store or the benchmark, and so has no runs here. */
+  /** Whether the store or benchmark is missing from base, which therefore has no runs. */
   readonly isNew?: true;
-  /** Whether it was added to the defaults because the benchmark writes. */
+  /** Whether the metric was added to the defaults because the benchmark writes. */
   readonly isAdded?: true;
-  /** Explains that runs with a usable speed lack the metric. The rest may be the lucky ones. */
+  /**
+   * Set if some runs have a usable speed but are missing this metric, and describes them. The
+   * remaining runs may be a biased sample.
+   */
   readonly gap?: string;
 }
 
-/** Every additional metric makes changes in the others harder to detect. */
+/**
+ * The maximum number of default metrics. Each additional metric makes changes in the other metrics
+ * harder to detect.
+ */
 const GATED_MAX = 5;
-/** Number of default metrics per store and benchmark. */
+/** The maximum number of default metrics per store and benchmark. */
 const FIGURES_MAX = 3;
 
 interface Choice {
   readonly pairs: readonly MetricPair[];
-  /** What is not gated, and how ambiguous names were read, one per line. */
+  /** Notes on what is not gated and on how ambiguous names were interpreted, one per line. */
   readonly notes: readonly string[];
 }
 
 /**
- * Selects the metrics to gate. It does not look at how the two sides differ: such a selection would
- * find changes in any noise.
+ * Selects the metrics to gate. The selection must not depend on how the two sides differ, or it
+ * would find changes in pure noise.
  *
- * @throws GateError GATE_METRIC when a requested metric is missing in both sets
- * @param wanted undefined selects the first metric of every store and benchmark, then the next
- *   ones, up to five in all, and as many of new ones; then the settled rate of those that write
- * @param allowNew whether stores and benchmarks that only head has are gated too
+ * @throws GateError GATE_METRIC if a requested metric is missing from both sets
+ * @param wanted undefined selects the defaults: the first metric of every store and benchmark, then
+ *        their next metrics, up to five in total (and up to five more for new stores and
+ *        benchmarks), plus the settled rate of each benchmark that writes
+ * @param allowNew whether stores and benchmarks that exist only in head are gated too
  */
 export function choose(
   base: RunSet,
@@ -75,8 +85,10 @@ export function choose(
     pairs,
     notes: [
       ...notes,
-      ...(ungated.length === 0 ? [] : [`not gated: ${ungated.join(", ")}; --metrics names others`]),
-      ...(unpaired.length === 0 ? [] : [`on one side only: ${unpaired.join(", ")}`]),
+      ...(ungated.length === 0
+        ? []
+        : [`not gated: ${ungated.join(", ")}; use --metrics to select them`]),
+      ...(unpaired.length === 0 ? [] : [`measured on only one side: ${unpaired.join(", ")}`]),
     ],
   };
 }
@@ -100,7 +112,10 @@ export function findPair(
   return base && head && { name: base.name, base, head };
 }
 
-/** Pairs all metrics of a store and benchmark. A side that lacks one gets it without runs. */
+/**
+ * Pairs all metrics of a store and benchmark. If a metric is missing on one side, that side gets an
+ * entry with no runs.
+ */
 function pairMetrics(base: RunSet, head: RunSet, of: string): MetricPair[] {
   const isNew = !base.metrics.some((runs) => runs.of === of);
   const all = [...base.metrics, ...head.metrics].filter((runs) => runs.of === of);
@@ -126,7 +141,7 @@ function chooseDefaults(
   const notes: string[] = [];
   const settled = SETTLED_OPS_PER_SEC.name;
   for (const of of both.filter((each) => pairs.some((pair) => pair.base.of === each))) {
-    // Without writes the two rates are one number.
+    // Without writes, the settled rate (which includes compactions) equals the plain rate.
     const writes = [base, head].some((set) => {
       const [own, rate] = [findRuns(set, of, settled), findRuns(set, of, OPS_PER_SEC.name)];
       return own !== undefined && !isDeepStrictEqual(own.values, rate?.values);
@@ -149,11 +164,14 @@ function takeFirst(groups: readonly (readonly MetricPair[])[]): MetricPair[] {
   return pairs;
 }
 
-/** Returns undefined if every run with a usable speed has the metric too. */
+/**
+ * Describes the runs that are missing a metric. Returns undefined if every run with a usable speed
+ * has it.
+ */
 function describeGap(side: string, set: RunSet, of: string, figure: string): string | undefined {
   const runs = findRuns(set, of, figure);
   if (runs === undefined) {
-    return `${side} has no ${figure}; if an earlier release wrote it, measure it again`;
+    return `${side} has no ${figure}; if it was measured with an earlier release, measure it again`;
   }
   if (isSpeed(figure)) return undefined;
   const total = findRuns(set, of, OPS_PER_SEC.name)?.values.length ?? 0;
@@ -186,7 +204,9 @@ function chooseWanted(
   return { pairs, notes: selectors.flatMap(({ note }) => note ?? []) };
 }
 
-/** All limits of a metric must hold, so it gets the strictest of each kind. */
+/**
+ * Merges several requests for one metric. All must hold, so the strictest limit and change apply.
+ */
 function mergeRequests(pair: MetricPair, said: readonly Wanted[]): MetricPair {
   const rank = ({ side, value }: Limit) => (side === "below" ? value : -value);
   const limits = said.flatMap((each) => each.limit ?? []).toSorted((a, b) => rank(a) - rank(b));
@@ -204,10 +224,10 @@ function mergeRequests(pair: MetricPair, said: readonly Wanted[]): MetricPair {
 }
 
 function describeUnknown({ text }: Wanted, set: RunSet): string {
-  const [reason = "the result has none"] = set.leftOut;
-  if (set.metrics.length === 0) return `no run can be used for "${text}": ${reason}`;
+  const [reason = "the result has no runs"] = set.leftOut;
+  if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
   const metrics = listNames(set.metrics.map(({ figure }) => figure));
-  return `no metric is "${text}"; there are ${metrics} of ${listSubjects(set).join(", ")}`;
+  return `no metric matches "${text}"; available: ${metrics} for ${listSubjects(set).join(", ")}`;
 }
 
 /** Lists, for a message, the stored metrics that users can name. */
@@ -217,16 +237,16 @@ export function listNames(figures: readonly string[]): string {
 
 interface Selector extends Wanted {
   matches(runs: Pick<MetricRuns, "of" | "figure">): boolean;
-  /** Says how a word was read that is both a metric and the name of a store or a benchmark. */
+  /** Explains how a token was interpreted if it names both a metric and a store or benchmark. */
   readonly note: string | undefined;
 }
 
 /**
- * Decides which words name a store or a benchmark, and which a metric. Without a metric, all those
- * of speed are selected. A word that can be both, such as `memory`, is the metric only if a limit
- * fits it, or if it is directly followed by `within`.
+ * Decides which tokens name a store or benchmark, and which names a metric. If none names a metric,
+ * all speed metrics are selected. An ambiguous token, such as `memory`, is read as the metric only
+ * if it has a limit that is valid for that metric, or is directly followed by `within`.
  *
- * @param subjects the names of all stores and benchmarks, as `lsm readrandom`
+ * @param subjects the names of all stores and benchmarks, such as `lsm readrandom`
  */
 export function resolveWanted(wanted: Wanted, subjects: readonly string[]): Selector {
   const { text, words, limit, minChange, hasNoMetric } = wanted;

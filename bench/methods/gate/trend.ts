@@ -1,4 +1,5 @@
-// Trends of a store's figures over many commits, and whether the latest change is a regression.
+// Finds trends in a store's metrics over many commits, and decides whether the latest change is a
+// regression.
 //
 // Each result contributes the median of its runs. Runs of one job share the state of the machine,
 // which varies more between jobs than between runs, so a test that treated runs as independent
@@ -44,14 +45,14 @@ interface TrendPoint {
 
 interface Change extends ChangePoint {
   readonly isRegression: boolean;
-  /** The change came after `after`, and by `until` with 95 % confidence. */
+  /** With 95 % confidence, the change happened after `after` and no later than `until`. */
   readonly after: TrendPoint;
   readonly until: TrendPoint;
 }
 
-/** One figure measured under constant conditions on the same machine. */
+/** One metric, measured under constant conditions on the same machine. */
 export interface Trend {
-  /** `lsm readrandom p99` */
+  /** The store, benchmark and metric, such as `lsm readrandom p99`. */
   readonly name: string;
   readonly unit: MetricUnit;
   readonly machine: string;
@@ -59,22 +60,28 @@ export interface Trend {
   readonly conditions: string;
   readonly points: readonly TrendPoint[];
   readonly changes: readonly Change[];
-  /** Indexes of the points that were left out of the search for changes. */
+  /** Indexes of the points that were excluded from the search for changes. */
   readonly outliers: readonly number[];
-  /** Whether the newest commit has the figure; others do not count for the verdict. */
+  /** Whether the newest commit has this metric. Only current trends count for the verdict. */
   readonly isCurrent: boolean;
   readonly verdict: TrendVerdict;
-  /** Sentences that qualify the verdict, or say how the metric's name was read. */
+  /** Sentences that qualify the verdict, or explain how the metric's name was interpreted. */
   readonly notes: readonly string[];
-  /** Whether it prevents a pass: its results are not comparable, or lack a requested metric. */
+  /**
+   * Whether this trend prevents a pass, because its results are not comparable or are missing a
+   * requested metric.
+   */
   readonly isBlocking?: true;
 }
 
 interface TrendOptions {
   readonly settings: ChangePointSettings;
-  /** Number of results for which a change counts as new. */
+  /** A change counts as new if it is within this many of the latest results. */
   readonly recent: number;
-  /** Undefined for the first metric of each store and benchmark, and the settled rate of writes. */
+  /**
+   * The requested metrics. If undefined, the first metric of each store and benchmark is used, plus
+   * the settled rate of benchmarks that write.
+   */
   readonly wanted?: readonly Wanted[];
 }
 
@@ -82,7 +89,7 @@ interface TrendOptions {
 type Series = ReadonlyMap<string, readonly StoredMetric[]>;
 
 /**
- * Trends of the newest commit come first.
+ * Finds the trend of each selected metric. Trends that include the newest commit come first.
  *
  * @throws GateError GATE_METRIC when no result has a requested metric
  */
@@ -95,8 +102,8 @@ export function trendsOf(metrics: readonly StoredMetric[], options: TrendOptions
     return !metrics.some(({ subject, figure }) => matches({ of: subject, figure }));
   });
   if (unknown !== undefined) {
-    const has = `${listNames(metrics.map(({ figure }) => figure))} of ${subjects.join(", ")}`;
-    const message = `no metric of the history is "${unknown.text}"; it has ${has}`;
+    const has = `${listNames(metrics.map(({ figure }) => figure))} for ${subjects.join(", ")}`;
+    const message = `no metric in the history matches "${unknown.text}"; available: ${has}`;
     throw new GateError("GATE_METRIC", message);
   }
   const like = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
@@ -116,7 +123,9 @@ export function trendsOf(metrics: readonly StoredMetric[], options: TrendOptions
   return trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
 }
 
-/** The worst verdict over the metrics of the newest commit. Short series do not count. */
+/**
+ * Returns the worst verdict of the newest commit's metrics. Series that are too short are ignored.
+ */
 export function overallOf(trends: readonly Trend[]): TrendVerdict {
   const verdicts = trends.filter(({ isCurrent }) => isCurrent).map(({ verdict }) => verdict);
   if (verdicts.includes("regressed")) return "regressed";
@@ -125,16 +134,18 @@ export function overallOf(trends: readonly Trend[]): TrendVerdict {
   return order.find((verdict) => verdicts.includes(verdict)) ?? "insufficient";
 }
 
-/** A result has its most important metric first. */
+/** Lists the default metrics of a series. Results store their most important metric first. */
 function listDefaults(series: Series): string[] {
   const first = [...series.keys()].filter(isSpeed).slice(0, 1);
   const rates = new Set(series.get(OPS_PER_SEC.name)?.map(({ runs }) => runs.join()));
-  // Without writes the two rates are one number.
+  // Without writes, the settled rate (which includes compactions) equals the plain rate.
   const writes = series.get(SETTLED_OPS_PER_SEC.name)?.some(({ runs }) => !rates.has(runs.join()));
   return writes ? [...first, SETTLED_OPS_PER_SEC.name] : first;
 }
 
-/** Finds the trend of a metric, and qualifies it by the other metrics of the series. */
+/**
+ * Finds the trend of a metric, and checks an improvement against the other metrics of the series.
+ */
 function analyzeMetric(
   series: Series,
   figure: string,
@@ -151,7 +162,9 @@ function analyzeMetric(
   if (!rates.some((metric) => isSameCommit(metric, newest))) return trend;
   const lacking = rates.length - trend.points.length;
   if (lacking > 0 && (!trend.isCurrent || trend.verdict === "insufficient")) {
-    const notes = [`${lacking} of ${rates.length} results lack it, so it has no verdict`];
+    const notes = [
+      `no verdict, because the metric is missing from ${lacking} of ${rates.length} results`,
+    ];
     return { ...trend, notes, ...(options.wanted && { isBlocking: true }) };
   }
   const { kind } = getMetric({ figure });
@@ -168,7 +181,9 @@ function analyzeMetric(
   if (kind === "cost" || find(OPS_PER_SEC.name)?.verdict !== "improved") return trend;
   const { verdict = "insufficient" } = find(SETTLED_OPS_PER_SEC.name) ?? {};
   if (verdict === "improved" || verdict === "insufficient") return trend;
-  const notes = ["the gain does not count: none is established with compactions included"];
+  const notes = [
+    "the improvement is ignored, because it is not significant when compactions are included",
+  ];
   return { ...trend, verdict: "unchanged", notes };
 }
 
@@ -226,7 +241,7 @@ function nameOf({ subject, figure }: StoredMetric): string {
   return `${subject} ${figure}`;
 }
 
-/** Smaller values of p are not exact, and shown as an upper bound. */
+/** Smaller p-values are not exact, so they are shown as an upper bound. */
 const P_SHOWN_MIN = 0.0001;
 
 export function trendDocument(trends: readonly Trend[]): TrendDocument {
@@ -267,7 +282,7 @@ export function trendText(trends: readonly Trend[]): string {
   const lines = trends.flatMap((trend) => {
     const { name, unit, points, changes, verdict, isCurrent } = trend;
     const now = formatFigure(unit, points.at(-1)!.value);
-    const told = isCurrent ? verdict : "not measured any more";
+    const told = isCurrent ? verdict : "no longer measured";
     const isOneOfMany = names.indexOf(name) !== names.lastIndexOf(name);
     return [
       `${name}: ${told}, ${now}, ${formatCount(points.length)} results`,
@@ -285,7 +300,8 @@ export function headline(trends: readonly Trend[]): string {
   if (verdict === "insufficient" && blocking) {
     return `${verdict}: ${blocking.name}: ${blocking.notes[0]}`;
   }
-  if (verdict === "insufficient") return `${verdict}: it takes ${RESULTS_MIN} results to tell`;
+  if (verdict === "insufficient")
+    return `${verdict}: a verdict requires at least ${RESULTS_MIN} results`;
   const those = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
   return `${verdict}: ${those.map(({ name }) => name).join(", ")}`;
 }
@@ -300,13 +316,13 @@ const CHART_UNITS: Readonly<Record<MetricUnit, FigureTrend["y"]>> = {
   periods: "count",
 };
 
-/** Converts a trend for the page. */
+/** Converts a trend to chart data for the HTML report. */
 export function figureTrendOf(trend: Trend): FigureTrend {
   const { name, unit, points, changes, outliers, verdict, isCurrent } = trend;
   const values = points.filter((_, i) => !outliers.includes(i)).map(({ value }) => value);
   const first =
     changes[0]?.meanBefore ?? values.reduce((sum, value) => sum + value) / values.length;
-  const told = isCurrent ? verdict : "not measured any more";
+  const told = isCurrent ? verdict : "no longer measured";
   const sentences = [
     told,
     ...changes.map((change) => changeText(trend, change)),
@@ -327,7 +343,9 @@ export function figureTrendOf(trend: Trend): FigureTrend {
   };
 }
 
-/** `12.3 % worse between 9f8e7d6c and 1a2b3c4d: 105 k/s to 92.1 k/s, p 0.0003` */
+/**
+ * Formats a change: `12.3 % worse between 9f8e7d6c and 1a2b3c4d: 105 k/s to 92.1 k/s, p 0.0003`.
+ */
 function changeText({ unit }: Trend, change: Change): string {
   const { after, until, meanBefore, meanAfter, isRegression, p } = change;
   const percent = meanBefore === 0 ? "" : `${Math.abs(100 * changeOf(change)).toFixed(1)} % `;
@@ -337,10 +355,16 @@ function changeText({ unit }: Trend, change: Change): string {
   return `${percent}${isRegression ? "worse" : "better"} ${where}: ${figures}, ${chance}`;
 }
 
-/** A long history has too many outliers to list, and the newest may be the start of a change. */
+/**
+ * Only the newest outliers are listed: a long history has too many, and the newest may be the start
+ * of a change.
+ */
 const OUTLIERS_SHOWN_MAX = 5;
 
-/** `left out as an outlier: 9f8e7d6c (10.2 k/s)`; no line without outliers. */
+/**
+ * Returns a line such as `excluded as an outlier: 9f8e7d6c (10.2 k/s)`, or no line if there are no
+ * outliers.
+ */
 function describeOutliers({ unit, points, outliers }: Trend): string[] {
   if (outliers.length === 0) return [];
   const shown = outliers.slice(-OUTLIERS_SHOWN_MAX).map((index) => {
@@ -348,7 +372,7 @@ function describeOutliers({ unit, points, outliers }: Trend): string[] {
   });
   const earlier = outliers.length - shown.length;
   const list = [...shown, ...(earlier > 0 ? [`and ${earlier} earlier`] : [])].join(", ");
-  return [`left out as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`];
+  return [`excluded as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`];
 }
 
 /** The abbreviated commit, or the time of the measurement. */

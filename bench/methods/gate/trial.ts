@@ -1,20 +1,25 @@
-// A trial compares two versions alternately until the result is clear, and confirms every alarm.
+// An A/B trial measures two versions alternately until the result is clear, and confirms every
+// difference in a second round.
 //
 // Steps of a round:
-//  1. Run base, head, head, base, so that gradual changes of the machine affect both alike. Or run
-//     both at the same time on one core, so that even changes within a second do.
-//  2. Judge the runs at four points ("looks") up to the maximum number. Every look can err, so each
-//     gets a part of the allowed error: the total error stays within the limit even if looks depend
-//     on each other (Bonferroni), and the round may stop at any of them.
-//  3. A look ends the round when a metric has regressed, or when each has improved or excludes a
-//     slowdown of twice the smallest one that counts.
+//  1. Run base, head, head, base, so that gradual drift of the machine affects both equally.
+//     Alternatively, run both concurrently on one core, so that even sub-second variation affects
+//     both equally.
+//  2. Evaluate the runs in four interim analyses, the last at the maximum number of runs. Each
+//     analysis can raise a false alarm, so each gets a fraction of the allowed error. The total
+//     error then stays within the limit even though the analyses are dependent (Bonferroni), and
+//     the round may stop at any of them.
+//  3. An analysis ends the round if a metric has regressed, or if every metric has either improved
+//     or rules out a slowdown of twice `minChange`.
 //
 // Steps of a trial:
-//  1. A round over all metrics. If there is no difference, that is the result.
-//  2. A second round with new runs for the metrics that differ. Only differences in the same
-//     direction are confirmed. The figures of the first round are not reused, since the metrics
-//     were selected by them.
-//  A false alarm needs an error in both rounds, so each may err with the root of the allowed error.
+//  1. Run a round over all metrics. If there is no difference, that is the result.
+//  2. Run a second round, with new runs, for the metrics that differ. Only differences in the same
+//     direction are confirmed. The values of the first round are not reused, because they were used
+//     to select the metrics.
+//
+// A false alarm requires an error in both rounds, so each round may use the square root of the
+// allowed error.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -30,14 +35,17 @@ import {
 import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
 import { type MeasuredRunOptions, measureRun } from "./versions.ts";
 
-/** Looks as parts of the maximum runs and of the allowed error, most of which is for the last. */
+/**
+ * The interim analyses: when each happens, as a fraction of the maximum runs, and its fraction of
+ * the allowed error. The last one gets the largest fraction.
+ */
 const LOOKS = [
   { runs: 0.4, error: 0.1 },
   { runs: 0.6, error: 0.15 },
   { runs: 0.8, error: 0.25 },
   { runs: 1, error: 0.5 },
 ];
-/** A round ends early if slowdowns of this many times the smallest that counts are excluded. */
+/** A round ends early once slowdowns of this multiple of `minChange` are ruled out. */
 const CLEAR_CHANGES = 2;
 
 export type Side = "base" | "head";
@@ -56,14 +64,14 @@ interface TrialOptions extends JudgementOptions {
 }
 
 export interface Look {
-  /** 2 while an alarm is being confirmed. */
+  /** The round number. Round 2 confirms the differences that round 1 found. */
   readonly round: 1 | 2;
   /** Number of runs per side. */
   readonly runs: number;
   readonly judgement: Judgement;
 }
 
-/** Measures runs one after the other, each alone on the machine. */
+/** Returns a function that measures the two sides one after the other. */
 export function inTurn(measure: (side: Side) => Promise<RunSet | undefined>): MeasurePair {
   return async ([first, second]) => {
     const one = await measure(first);
@@ -73,19 +81,21 @@ export function inTurn(measure: (side: Side) => Promise<RunSet | undefined>): Me
   };
 }
 
-/** The number of operations is high enough that time always ends the run. */
-/** In the words of earlier versions, which may be the base. */
+/**
+ * Flags that end a run by time: the number of operations is too high to be reached. They use the
+ * flag names of earlier releases, because base may be such a release.
+ */
 const ENDING_BY_TIME = ["--operations", "100000000", "--warmup", "1000", "--max-time", "1"];
 
 /**
- * Runs both versions at the same time on one core. The kernel switches between them every few
- * milliseconds, so that other load on the machine slows both alike.
+ * Returns a function that runs both versions concurrently on one core. The kernel switches between
+ * them every few milliseconds, so that other load on the machine slows both alike.
  *
  * On a shared machine the rate of single runs varied by a factor of three within minutes, but the
  * ratio of two concurrent ones by only 4 %. Runs must end by time and not by the number of
  * operations: the slower one would otherwise finish alone on the core, and look faster than it is.
  *
- * @param core undefined for the last one that this process may use
+ * @param core defaults to the last core that this process may use
  * @throws GateError GATE_RUN where processes cannot be bound to a core
  */
 export function together(
@@ -93,8 +103,11 @@ export function together(
   core = lastCore(),
 ): MeasurePair {
   if (spawnSync("taskset", ["--version"]).error !== undefined || core === undefined) {
-    const cure = "leave --together out, or install util-linux on Linux";
-    throw new GateError("GATE_RUN", `taskset is not there to put both on one core: ${cure}`);
+    const cure = "remove --together, or install util-linux (Linux only)";
+    throw new GateError(
+      "GATE_RUN",
+      `cannot pin both versions to one core, because taskset is not available; ${cure}`,
+    );
   }
   const measure = (side: Side) => {
     const { words, ...options } = sides[side];
@@ -122,7 +135,7 @@ function lastCore(): number | undefined {
   }
 }
 
-/** The judgement over both rounds; undefined when interrupted. */
+/** Returns the combined evaluation of both rounds, or undefined if interrupted. */
 export async function runTrial(options: TrialOptions): Promise<Judgement | undefined> {
   const first = await runRound(options, 1, undefined);
   const differing = first?.metrics.filter(needsConfirmation) ?? [];
@@ -133,13 +146,15 @@ export async function runTrial(options: TrialOptions): Promise<Judgement | undef
     const again = second.metrics.find(({ name }) => name === metric.name);
     return again === undefined ? metric : confirmed(metric, again);
   });
-  const twice = metrics.some(needsConfirmation) ? ["what differs was found twice"] : [];
+  const twice = metrics.some(needsConfirmation)
+    ? ["differences were confirmed in a second round"]
+    : [];
   const notes = [...new Set([...first.notes, ...second.notes, ...twice])];
   const hasLostRuns = first.hasLostRuns ?? second.hasLostRuns ?? false;
   return { ...second, metrics, notes, verdict: combineVerdicts(metrics, hasLostRuns) };
 }
 
-/** @param only names of metrics; undefined for all that the options request */
+/** @param only the names of the metrics to evaluate; undefined for all that the options request */
 async function runRound(
   options: TrialOptions,
   round: Look["round"],
@@ -153,7 +168,7 @@ async function runRound(
     if (pair === undefined) return undefined;
     runs.base.push(pair.base);
     runs.head.push(pair.head);
-    // The first pair is judged too, so that incomparable versions are reported at once.
+    // The first pair is evaluated too, so that incomparable versions are reported at once.
     const look = LOOKS.find((each) => Math.ceil(each.runs * maxRuns) === count);
     if (count > 1 && look === undefined) continue;
     const sides = [mergeRuns(runs.base), mergeRuns(runs.head)] as const;
@@ -167,7 +182,7 @@ async function runRound(
 }
 
 function needsConfirmation({ verdict, beyond, head }: MetricVerdict): boolean {
-  // A write that was lost once is no noise, even if the second round loses none.
+  // A count over its limit, such as a lost write, is not noise, even if the second round has none.
   if (beyond !== undefined && getMetric(head).count !== undefined) return false;
   return verdict === "regressed" || verdict === "improved";
 }
@@ -184,15 +199,16 @@ function isClear({ metrics, rules }: Judgement): boolean {
   });
 }
 
-/** Explains that more runs would have been needed. */
+/** Changes the reason of an inconclusive metric to explain that the round stopped early. */
 function cutShort(metric: MetricVerdict): MetricVerdict {
   if (metric.verdict !== "insufficient" || metric.gap !== undefined) return metric;
   const { runsNeeded: _, ...rest } = metric;
-  return { ...rest, reason: "not judged to its end, for something else has regressed" };
+  return { ...rest, reason: "stopped early: another metric regressed" };
 }
 
 function confirmed(first: MetricVerdict, second: MetricVerdict): MetricVerdict {
   if (second.verdict === first.verdict || second.verdict === "insufficient") return second;
-  const reason = `${first.verdict} in the first round and not in the second: taken for chance`;
+  const reason =
+    `${first.verdict} in the first round but not in the ` + "second, so attributed to chance";
   return { ...second, verdict: "unchanged", reason };
 }

@@ -1,4 +1,4 @@
-// The versions that a gate compares: checked out, built, and run in separate processes.
+// Checks out and builds the versions that a gate compares, and runs them in separate processes.
 
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -27,7 +27,7 @@ const LINES_TOLD = 20;
 
 /** A version to measure: an existing folder, or a commit in a temporary worktree. */
 export class Checkout {
-  /** Base of relative paths: the subfolder that corresponds to the current one of this process. */
+  /** The base for relative paths: the version's counterpart of this process's working directory. */
   readonly dir: string;
   readonly #options: CheckoutOptions;
   /** The worktree; undefined for an existing folder. */
@@ -49,13 +49,14 @@ export class Checkout {
     const top = this.#top;
     this.#forget = atExit(() => removeWorktree(top));
     git("worktree", "add", "--detach", "--quiet", this.#top, commit);
-    // The commit may lack the current subfolder.
+    // The current subfolder may not exist in that commit.
     fs.mkdirSync(this.dir, { recursive: true });
   }
 
   /**
-   * @param command for a shell, in the folder; undefined installs the packages of a commit
-   * @throws GateError GATE_RUN when it fails
+   * @param command a shell command to run in `dir`; if undefined, a commit's npm packages are
+   *        installed
+   * @throws GateError GATE_RUN if the build fails
    */
   async build(command: string | undefined, signal: AbortSignal): Promise<void> {
     const building = { ...this.#options, dir: this.dir, signal };
@@ -87,13 +88,13 @@ function removeWorktree(dir: string): void {
   spawnSync("git", ["worktree", "prune"], { stdio: "ignore" });
 }
 
-/** Returns the output of git without its line end; throws when it fails. */
+/** Runs git and returns its trimmed output. Throws if git fails. */
 export function git(...words: string[]): string {
   const stdio = ["ignore", "pipe", "pipe"] as const;
   return execFileSync("git", words, { encoding: "utf8", stdio: [...stdio] }).trim();
 }
 
-/** Undefined when it fails. */
+/** Like `git`, but returns undefined if git fails. */
 export function tryGit(...words: string[]): string | undefined {
   try {
     return git(...words);
@@ -112,23 +113,34 @@ export function isFolder(given: string): boolean {
   return fs.statSync(given, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-/** Finds a commit; a branch that does not exist locally is taken from `origin`. */
+/**
+ * Resolves a name to a commit id. A branch that does not exist locally is looked up in `origin`.
+ */
 export function commitOf(given: string, side: string): string {
   const words = ["rev-parse", "--verify", "--quiet", "--end-of-options"];
   for (const name of [given, `origin/${given}`]) {
     const commit = tryGit(...words, `${name}^{commit}`);
     if (commit !== undefined) return commit;
   }
-  const cure = cloneCure() ?? "`git fetch`, or look at its name";
-  throw new GateError("GATE_VERSION", `--${side} "${given}" is no folder and no commit; ${cure}`);
+  const cure = cloneCure() ?? "check the name, or run `git fetch`";
+  throw new GateError(
+    "GATE_VERSION",
+    `--${side} "${given}" is neither a folder nor a commit; ${cure}`,
+  );
 }
 
-/** What a clone needs before it can have all versions; undefined if it lacks nothing. */
+/**
+ * Returns advice if the clone is shallow or this is not a git repository, and undefined otherwise.
+ */
 export function cloneCure(): string | undefined {
   const isShallow = tryGit("rev-parse", "--is-shallow-repository");
   if (isShallow === "false") return undefined;
-  if (isShallow === undefined) return "and this is no checkout of git: name a folder";
-  return "the clone is shallow: fetch it whole (`fetch-depth: 0`, or `git fetch --unshallow`)";
+  if (isShallow === undefined)
+    return "the working directory is not in a git repository, so use a folder";
+  return (
+    "the clone is shallow, so fetch the full history " +
+    "(`fetch-depth: 0`, or `git fetch --unshallow`)"
+  );
 }
 
 interface Building extends Pick<CheckoutOptions, "side" | "onStep"> {
@@ -136,7 +148,7 @@ interface Building extends Pick<CheckoutOptions, "side" | "onStep"> {
   readonly signal: AbortSignal;
 }
 
-/** Installs packages, or links the existing ones if both versions need the same. */
+/** Installs the packages, or links to the installed ones if the lock files are identical. */
 async function installPackages(building: Building): Promise<void> {
   const { dir } = building;
   const home = git("rev-parse", "--show-toplevel");
@@ -165,14 +177,14 @@ async function run(program: string, words: readonly string[], building: Building
   // Compilers write errors to one stream, and the tools that call them write to the other.
   const told = [ended.out, ended.err].map((text) => text.trim().split("\n").slice(-LINES_TOLD));
   for (const line of told.flat()) onStep(line);
-  const what = `${side} cannot be built: ${command} ended with ${ended.code}`;
+  const what = `cannot build ${side}: ${command} exited with code ${ended.code}`;
   throw new GateError("GATE_RUN", `${what}: ${lastWords(ended)}`);
 }
 
 const MAIN = `main${path.extname(import.meta.filename)}`;
 
 export interface MeasuredRunOptions {
-  /** Folder of the version, and base of relative paths in `words`. */
+  /** The folder of the version, which is also the base for relative paths in the arguments. */
   readonly dir: string;
   /** Main module of the ringbench to run; the default is this one. */
   readonly program?: string | undefined;
@@ -187,7 +199,7 @@ export interface MeasuredRunOptions {
 
 /**
  * Measures one run of a version in a new process, so that no state of the previous run remains.
- * Undefined when interrupted.
+ * Returns undefined if interrupted.
  *
  * @throws GateError GATE_RUN when the run fails, or prints no result
  */
@@ -195,7 +207,8 @@ export async function measureRun(options: MeasuredRunOptions): Promise<RunSet | 
   const { dir, words, signal } = options;
   if (signal.aborted) return undefined;
   if (words[0] !== "run") return measure(options, words);
-  // Every run needs a new folder, since an experiment would reuse the figures of a previous run.
+  // Every run needs a new folder, because an experiment would otherwise resume and reuse the
+  // results of a previous run.
   const room = new DataDir(path.join(dir, "results"));
   try {
     return await measure(options, [...words, "--out", room.emptyDir("report")]);
@@ -216,11 +229,11 @@ async function measure(
   const ended = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal });
   if (signal.aborted) return undefined;
   if (ended.code === 0) return runSetOf(parseResult(ended.out, "the result of a run"));
-  const what = `ringbench ${words.join(" ")} ended with ${ended.code} in ${dir}`;
+  const what = `ringbench ${words.join(" ")} exited with code ${ended.code} in ${dir}`;
   throw new GateError("GATE_RUN", `${what}: ${lastWords({ ...ended, out: "" })}`);
 }
 
-/** The ringbench of a version: the version itself, or the package installed there. */
+/** Finds the ringbench entry point of a version: in its own source tree, or in its node_modules. */
 export function programIn(dir: string): string | undefined {
   const own = path.join(dir, "bench/cli/main.ts");
   const installed = path.join(dir, "node_modules/ringbench/dist/bench/cli/main.js");
@@ -235,7 +248,7 @@ interface ChildOptions {
 }
 
 interface Ended {
-  /** 0 on success; -1 when it could not be started, or a signal ended it. */
+  /** The exit code, or -1 if the process could not be started or was killed by a signal. */
   readonly code: number;
   readonly out: string;
   readonly err: string;

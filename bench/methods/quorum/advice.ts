@@ -64,7 +64,11 @@ function summarizeStaleReads({
   };
 }
 
-/** @param rows by the index of their runs; undefined for a run without a row. */
+/**
+ * Summarizes each run that produced a row.
+ *
+ * @param rows indexed by run; undefined for a run that produced no row
+ */
 export function quorumRows(
   rows: readonly (Row | undefined)[],
   runs: readonly PlannedRun[],
@@ -76,7 +80,10 @@ export function quorumRows(
   });
 }
 
-/** What requests wait for and so promise, and for levels also the losses that they survive. */
+/**
+ * Computes how many replicas reads and writes wait for, and the guarantees that follow. For
+ * consistency levels, it also computes the losses that requests survive.
+ */
 function waitedFor(
   { cluster }: Row,
   { target, cluster: asked }: PlannedRun,
@@ -115,7 +122,7 @@ function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres
   return { centres: Object.fromEntries(centres) };
 }
 
-/** Latencies over all operations of a kind; response times in open loop. */
+/** Merges the latencies of the selected operations. In an open loop, these are response times. */
 function summarizeLatencies(
   row: Row,
   isMeant: (operation: string) => boolean,
@@ -130,36 +137,42 @@ function summarizeLatencies(
   return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!] };
 }
 
-// The advice
+// Choosing the recommended quorum
 
 /** Requirements for a quorum; absent ones are not checked. */
 export interface QuorumRequirements {
-  /** Limit for the p99 of reads and writes, in nanoseconds; below, for only one of them. */
+  /** The limit for the p99 of both reads and writes. The next two fields limit only one of them. */
   readonly p99Ns?: number;
   readonly readP99Ns?: number;
   readonly writeP99Ns?: number;
-  /** Largest share of stale reads, 0 to 1. With losses to survive, also while they last. */
+  /**
+   * The largest allowed fraction of stale reads, 0 to 1. It also applies during any loss that must
+   * be survived.
+   */
   readonly staleness?: number;
-  /** Number of lost replicas with which requests must still succeed. */
+  /** The number of replicas that can be lost while requests must still succeed. */
   readonly surviveNodes?: number;
-  /** Number of lost data centres with which requests in the others must still succeed. */
+  /**
+   * The number of data centres that can be lost while requests in the remaining ones must still
+   * succeed.
+   */
   readonly surviveCentres?: number;
   /** Whether acknowledged writes must survive each of these losses too. */
   readonly durable?: boolean;
 }
 
-/** Returns whether the requirements name a loss of replicas or data centres. */
+/** Returns whether the requirements include surviving a loss of replicas or data centres. */
 export function namesLoss({ surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements): boolean {
   return surviveNodes + surviveCentres > 0;
 }
 
-/** Returns whether each loss that the requirements name is within the tolerated ones. */
+/** Returns whether the tolerated losses cover every loss in the requirements. */
 export function toleratesLosses({ nodes, centres }: Losses, required: QuorumRequirements): boolean {
   const { surviveNodes = 0, surviveCentres = 0 } = required;
   return nodes >= surviveNodes && centres >= surviveCentres;
 }
 
-/** Returns whether acknowledged writes survive each loss that the requirements name. */
+/** Returns whether acknowledged writes survive every loss in the requirements. */
 export function isDurable(row: QuorumRow, required: QuorumRequirements): boolean {
   return toleratesLosses(getDurableLosses(row), required);
 }
@@ -168,12 +181,12 @@ export function getDurableLosses({ w, durableAgainst }: QuorumRow): Losses {
   return durableAgainst ?? { nodes: Math.max(0, w - 1), centres: 0 };
 }
 
-/** Levels survive losses by their side; counts are the same for all data centres. */
+/** The operations that a shortfall applies to. `requests` means both reads and writes. */
 type Side = "reads" | "writes" | "requests";
 
 /**
- * A requirement that a row does not surely meet. `atMost` is the upper end of the interval, given
- * if the lower one meets the requirement.
+ * A requirement that a row is not certain to meet. `atMost` is the upper end of the confidence
+ * interval, and is present only if the lower end meets the requirement.
  */
 export type Shortfall =
   | {
@@ -186,12 +199,12 @@ export type Shortfall =
       readonly kind: "staleness";
       readonly fraction: number;
       readonly atMost?: number;
-      /** Nodes or data centres that were cut off meanwhile. */
+      /** The nodes or data centres that were partitioned away during the measurement. */
       readonly without?: readonly string[];
       /** Present if `fraction` is the prediction, which is worse than the measurement. */
       readonly isPredicted?: true;
     }
-  /** The losses are those that acknowledged writes do survive. */
+  /** `Losses` holds the largest losses that acknowledged writes do survive. */
   | ({ readonly kind: "durable" } & Losses)
   /** `of` is `requests` where reads and writes have the same level. */
   | { readonly kind: "survive"; readonly of: Side; readonly nodes: number }
@@ -205,24 +218,24 @@ export interface CheckedQuorum {
 export interface Advice {
   /** In the order of the rows. */
   readonly checked: readonly CheckedQuorum[];
-  /** Undefined when no row surely meets all requirements. */
+  /** Undefined if no row is certain to meet all requirements. */
   readonly best: QuorumRow | undefined;
   /** The other rows that meet all requirements with nearly the lowest latency. */
   readonly nearTies: readonly QuorumRow[];
   /**
-   * The row that misses the requirements by least, one that may meet them before all others;
-   * undefined when there is a best one.
+   * The row that comes closest to the requirements. Rows that may still meet them take precedence.
+   * Undefined if `best` is set.
    */
   readonly nearest: CheckedQuorum | undefined;
 }
 
-/** Whether the row may meet all requirements, and more operations can decide. */
+/** Whether the row may meet all requirements, and a run with more operations could decide it. */
 export function isUndecided(
   { shortfalls }: CheckedQuorum,
   { staleness }: QuorumRequirements,
 ): boolean {
   return shortfalls.every((each) => {
-    // No number of reads shows that none will ever be stale.
+    // No finite number of reads can prove that reads are never stale.
     const canDecide = each.kind === "p99" || (each.kind === "staleness" && staleness !== 0);
     return canDecide && each.atMost !== undefined;
   });
@@ -256,7 +269,7 @@ export function advise(rows: readonly QuorumRow[], requirements: QuorumRequireme
   return { checked, best, nearTies, nearest };
 }
 
-/** Advises among the rows whose acknowledged writes survive the required losses. */
+/** Like `advise`, but considers only rows whose acknowledged writes survive the required losses. */
 export function adviseDurable(rows: readonly QuorumRow[], required: QuorumRequirements): Advice {
   return advise(
     rows.filter((row) => isDurable(row, required)),
@@ -277,16 +290,20 @@ function byCost(a: QuorumRow, b: QuorumRow): number {
   );
 }
 
-/** The limit for one side, infinite without one: the lower of its own and that of both. */
+/**
+ * Returns the p99 limit for reads or writes: the lower of the specific and the general limit, or
+ * infinity if neither is set.
+ */
 export function limitNs(side: "reads" | "writes", requirements: QuorumRequirements): number {
   const own = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
   return Math.min(own ?? Number.POSITIVE_INFINITY, requirements.p99Ns ?? Number.POSITIVE_INFINITY);
 }
 
 /**
- * How far a requirement is missed, so that different ones can be added up: by the ratio to it,
- * from 0 to 1, for each of reads and writes. Stale reads that were seen only during a loss, or not
- * at all, count by their share.
+ * Scores how far a requirement is missed, so that different shortfalls can be added up. The score
+ * is based on the ratio to the requirement, and is from 0 to 1 for each of reads and writes. If
+ * stale reads were seen only during a loss, or are only possible, the score is the amount by which
+ * their fraction exceeds the limit.
  */
 function distance(it: Shortfall, requirements: QuorumRequirements): number {
   const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = requirements;
@@ -359,7 +376,8 @@ function staleBeyond(row: QuorumRow, { staleness }: QuorumRequirements): Shortfa
   const seen = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
   const found = seen.flatMap((each): (Shortfall & { kind: "staleness" })[] => {
     const fraction = each.staleReadFraction;
-    // The measured share may be lucky, so the upper end of the interval must meet the limit.
+    // The measured fraction may be low by chance, so the upper end of the interval must meet the
+    // limit.
     const [low, atMost] = each.staleReadInterval;
     if ((isPromised && fraction === 0) || atMost <= staleness) return [];
     const without = "of" in each ? { without: each.of } : {};
@@ -367,7 +385,7 @@ function staleBeyond(row: QuorumRow, { staleness }: QuorumRequirements): Shortfa
   });
   const predicted = row.predictedStaleFraction ?? 0;
   if (predicted > Math.max(staleness, row.staleReadInterval[1])) {
-    // If the two roughly agree, a longer run can still decide.
+    // If prediction and measurement roughly agree, a longer run can still decide.
     const { staleReadFraction: fraction, farFromPrediction } = row;
     found.push(
       farFromPrediction

@@ -1,5 +1,5 @@
-// The answer of `quorum` in sentences: which setting to take, what it costs, what it promises and
-// what was merely seen, and which losses it survives.
+// Writes the answer of `quorum` in prose: the recommended setting, its latency, which properties
+// are guaranteed and which were only measured, and which losses it survives.
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -28,11 +28,12 @@ import {
 } from "./advice.ts";
 import { acceptsWrites, listDurableLevels } from "./pairs.ts";
 
-export const ONE_RUN_NOTE = "Each setting was measured once, and one run does not show the noise.";
+export const ONE_RUN_NOTE =
+  "Each setting was measured once, so the run-to-run variation is unknown.";
 
 const NEAR = `within ${100 * DEFAULT_MARGIN} % of the lowest latency`;
 
-/** @param warnings about the measurement; they come first among the details. */
+/** @param warnings warnings about the measurement, which are listed first in the details */
 export function composeAnswer(
   { checked, best, nearTies, nearest }: Advice,
   requirements: QuorumRequirements,
@@ -43,8 +44,8 @@ export function composeAnswer(
   if (row === undefined) return undefined;
   const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
   const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
-  // Only virtual time has a model of latencies.
-  const reads = latency === undefined ? "Reads take" : "In virtual time reads take";
+  // Only simulated runs have a latency model.
+  const reads = latency === undefined ? "Reads take" : "In virtual time, reads take";
   const others = checked.filter((each) => each.row !== row && each.shortfalls.length > 0);
   const rows = checked.map((each) => each.row);
   return {
@@ -65,7 +66,7 @@ export function composeAnswer(
       ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements, replicas)]),
     ],
     others: others.map(
-      (each) => `not ${quorumName(each.row)}: ${describeShortfalls(each, requirements)}`,
+      (each) => `rejected ${quorumName(each.row)}: ${describeShortfalls(each, requirements)}`,
     ),
   };
 }
@@ -78,16 +79,16 @@ function describeRequirements(requirements: QuorumRequirements): string[] {
     ["p99 of writes", requirements.writeP99Ns],
   ] as const;
   const stale =
-    staleness === 0 ? "no stale reads" : `stale reads up to ${formatPercent(staleness ?? 0)}`;
+    staleness === 0 ? "no stale reads" : `at most ${formatPercent(staleness ?? 0)} stale reads`;
   const lost = describeLoss(surviveNodes, surviveCentres);
   return [
     ...limits.flatMap(([name, ns]) => {
-      return ns === undefined ? [] : [`${name} up to ${formatNanoseconds(ns)}`];
+      return ns === undefined ? [] : [`${name} at most ${formatNanoseconds(ns)}`];
     }),
     ...(staleness === undefined ? [] : [stale]),
-    ...(lost === "" ? [] : [`requests go on with ${lost} lost`]),
+    ...(lost === "" ? [] : [`requests succeed after the loss of ${lost}`]),
     ...(lost !== "" && requirements.durable === true
-      ? ["no acknowledged write is lost with it"]
+      ? ["acknowledged writes survive that loss"]
       : []),
   ];
 }
@@ -101,11 +102,11 @@ function describeDurability(row: QuorumRow, required: QuorumRequirements): strin
     ];
   }
   const where = nameFatalLoss(getDurableLosses(row), required);
-  const why = `all copies of a new write may be in ${where}`;
+  const why = `all copies of a new write may be held by ${where}`;
   return [`Acknowledged writes can be lost, because ${why}.`];
 }
 
-/** Names the cheapest setting that keeps acknowledged writes, or else the nearest to it. */
+/** Describes the cheapest setting that preserves acknowledged writes, or else the closest one. */
 function suggestDurable(
   rows: readonly QuorumRow[],
   required: QuorumRequirements,
@@ -115,24 +116,27 @@ function suggestDurable(
   if (best !== undefined) {
     const { readLatencyNs, writeLatencyNs } = best;
     return (
-      `The cheapest setting where they survive is ${quorumName(best)}: reads take ` +
-      `${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}. ` +
-      "Add --durable to require it."
+      `The cheapest setting that preserves them is ${quorumName(best)}: reads take ` +
+      `${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}. Add ` +
+      "--durable to require it."
     );
   }
   if (nearest !== undefined) {
     const misses = describeShortfalls(nearest, required);
-    return `They survive with ${quorumName(nearest.row)}, but ${misses}.`;
+    return `${quorumName(nearest.row)} preserves them, but ${misses}.`;
   }
   const [level] = listDurableLevels(replicas, required);
-  const cheapest = `The cheapest write level where they survive is ${level}`;
+  const cheapest = `The cheapest write level that preserves them is ${level}`;
   if (level !== undefined && acceptsWrites(replicas, level, required)) {
     return `${cheapest}, which was not measured.`;
   }
-  return `${cheapest}, but its writes stop during that loss. No level does both.`;
+  return (
+    `${cheapest}, but writes at that level fail during the loss. No ` +
+    "level is both durable and available."
+  );
 }
 
-/** Names the smallest of the required losses that can destroy all copies of a write. */
+/** Describes the smallest of the required losses that can destroy all copies of a write. */
 function nameFatalLoss({ nodes, centres }: Losses, required: QuorumRequirements): string {
   const { surviveNodes = 0, surviveCentres = 0 } = required;
   const count = (n: number, noun: string) => (n === 1 ? `one ${noun}` : `${n} ${noun}s`);
@@ -145,7 +149,10 @@ function nameFatalLoss({ nodes, centres }: Losses, required: QuorumRequirements)
 function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): string[] {
   if (nearTies.length === 0) return [];
   const names = formatNames([best, ...nearTies].map(quorumName));
-  return [`Near ties, ${NEAR}: ${names}. The smallest R + W wins, and then the lower latency.`];
+  return [
+    `Near ties, ${NEAR}: ${names}. Ties are broken by the ` +
+      "smallest R + W, then by the lower latency.",
+  ];
 }
 
 function describeBest(
@@ -153,21 +160,21 @@ function describeBest(
   nearTies: readonly QuorumRow[],
   requirements: QuorumRequirements,
 ): string {
-  const of = row.readLevel === undefined ? ` of N=${row.n}` : "";
+  const of = row.readLevel === undefined ? ` with N=${row.n}` : "";
   const lead = nearTies.length === 0 ? "has the lowest latency" : `is the smallest quorum ${NEAR}`;
-  const why = `it ${lead} of those that meet all requirements`;
+  const why = `Of the settings that meet all requirements, it ${lead}`;
   const risk = isDurable(row, requirements) ? "" : " It can lose acknowledged writes.";
-  return `Take ${quorumName(row)}${of}: ${why}.${risk}`;
+  return `Recommended: ${quorumName(row)}${of}. ${why}.${risk}`;
 }
 
 function describeNearest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
-  const what = nearest.row.readLevel === undefined ? "R and W" : "level";
+  const what = nearest.row.readLevel === undefined ? "combination of R and W" : "level";
   const name = quorumName(nearest.row);
   const misses = describeShortfalls(nearest, requirements);
   if (isUndecided(nearest, requirements)) {
     return `Undecided: ${name} may meet all requirements, but ${misses}.`;
   }
-  return `No ${what} meets all requirements. The nearest is ${name}, but ${misses}.`;
+  return `No ${what} meets all requirements. The closest is ${name}, but ${misses}.`;
 }
 
 function describeShortfalls(
@@ -185,16 +192,17 @@ function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): st
   const hasLoss = namesLoss(requirements);
   if (row.promisesFresh === true) {
     const always = hasLoss ? ", even during such a loss" : "";
-    const why = "read and write quorums overlap, so reads miss no acknowledged write";
-    return `Promised: ${why}${always}.`;
+    const why = "read and write quorums overlap, so reads see every acknowledged write";
+    return `Guaranteed: ${why}${always}.`;
   }
   const { withLoss } = row;
-  const seen = `${describeStaleReads(row)} while all nodes answered`;
+  const seen = `${describeStaleReads(row)} while all nodes were reachable`;
   const also =
     withLoss === undefined ? "" : `, and ${describeStaleReads(withLoss)}${cutOff(withLoss.of)}`;
-  const untried = hasLoss && withLoss === undefined ? ". The loss itself was not measured" : "";
+  const untried =
+    hasLoss && withLoss === undefined ? ". Staleness during the loss was not measured" : "";
   const why = "read and write quorums may not overlap";
-  return `Fresh reads are not promised, since ${why}. Measured: ${seen}${also}${untried}.`;
+  return `Fresh reads are not guaranteed, since ${why}. Measured: ${seen}${also}${untried}.`;
 }
 
 function describeStaleReads({
@@ -203,18 +211,20 @@ function describeStaleReads({
 }: Pick<QuorumRow, "staleReadFraction" | "staleForMs">): string {
   if (staleForMs === undefined) return "no read was stale";
   const { p50, max } = staleForMs;
-  const age = `for ${formatDuration(p50)} at the median, ${formatDuration(max)} at most`;
+  const age = `by ${formatDuration(p50)} at the median and ${formatDuration(max)} at most`;
   return `${formatPercent(staleReadFraction)} of the reads were stale (${age})`;
 }
 
 function cutOff(names: readonly string[] | undefined): string {
-  return names === undefined ? "" : ` with ${names.join(", ")} cut off`;
+  return names === undefined ? "" : ` with ${names.join(", ")} partitioned away`;
 }
 
 function describeSurvival({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
   const text = (nodes: number, centres: number) => {
     const lost = describeLoss(nodes, centres);
-    return lost === "" ? "may stop when a replica is lost" : `go on with ${lost} lost`;
+    return lost === ""
+      ? "may fail when a replica is lost"
+      : `still succeed after the loss of ${lost}`;
   };
   const reads = text(readsSurvive?.nodes ?? n - r, readsSurvive?.centres ?? 0);
   const writes = text(writesSurvive?.nodes ?? n - w, writesSurvive?.centres ?? 0);
@@ -222,7 +232,10 @@ function describeSurvival({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): 
   return `Reads ${reads}; writes ${writes}.`;
 }
 
-/** `any 2 replicas, or any data centre`; empty for none. */
+/**
+ * Formats a loss, such as `any 2 replicas, or any data centre`. Returns an empty string for no
+ * loss.
+ */
 function describeLoss(nodes: number, centres: number): string {
   return [
     ...(nodes === 0 ? [] : [nodes === 1 ? "any replica" : `any ${nodes} replicas`]),
@@ -251,26 +264,26 @@ export function describeShortfall(it: Shortfall, requirements: QuorumRequirement
     const [figure, wanted] = [atMost ?? ns, limitNs(it.of, requirements)].map(formatNanoseconds);
     const limit = `${figure === wanted ? "just above" : "above"} ${wanted}`;
     if (atMost === undefined) return `p99 of ${it.of} is ${figure}, ${limit}`;
-    return `p99 of ${it.of} may be up to ${figure}, ${limit}: more --operations tell`;
+    return `p99 of ${it.of} may be up to ${figure}, ${limit} (increase --operations to decide)`;
   }
   if (it.kind === "staleness") {
     const { fraction, atMost, without } = it;
-    const when = it.isPredicted ? " by the prediction" : cutOff(without);
+    const when = it.isPredicted ? " according to the prediction" : cutOff(without);
     if (atMost === undefined) {
       const wanted = staleness === 0 ? "" : `, above ${formatPercent(staleness)}`;
       return `${formatPercent(fraction)} of the reads are stale${when}${wanted}`;
     }
-    if (staleness === 0) return `reads may be stale${when}, though none was`;
+    if (staleness === 0) return `reads may be stale${when}, although no stale read was observed`;
     const share = formatPercent(atMost);
-    return `up to ${share} of the reads may be stale${when}: more --operations tell`;
+    return `up to ${share} of the reads may be stale${when} (increase --operations to decide)`;
   }
   if (it.kind === "durable") {
-    return `acknowledged writes can be lost with ${nameFatalLoss(it, requirements)}`;
+    return `losing ${nameFatalLoss(it, requirements)} can lose acknowledged writes`;
   }
   if (it.kind === "surviveCentres") {
-    const lost = it.centres === 0 ? "one data centre" : `${it.centres + 1} data centres`;
-    return `the loss of ${lost} can end ${it.of}`;
+    const lost = it.centres === 0 ? "a data centre is" : `${it.centres + 1} data centres are`;
+    return `${it.of} can fail while ${lost} down`;
   }
   const lost = it.nodes === 0 ? "a replica is" : `more than ${it.nodes} replicas are`;
-  return `${it.of} stop when ${lost} lost`;
+  return `${it.of} fail when ${lost} lost`;
 }

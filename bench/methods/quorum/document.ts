@@ -1,4 +1,4 @@
-// The answers of `quorum` for programs, which `--json` prints.
+// Builds the machine-readable answers of `quorum`, which `--json` prints.
 
 import type {
   AdvisedQuorum,
@@ -16,7 +16,10 @@ import {
 import { describeShortfall } from "./answer.ts";
 import { type Findings, hasRequirements } from "./findings.ts";
 
-/** Returns the only answer, or `answers` with the settings in which they differ. */
+/**
+ * Returns a single answer as it is. Several answers are listed in `answers`, each with the settings
+ * that distinguish it.
+ */
 export function createDocument(answers: readonly Findings[]): QuorumDocument {
   const all = answers.map(({ question, partial, survey, leftOut, warnings, advice, answer }) => {
     const { values, run, cluster, requirements, factors } = question;

@@ -1,4 +1,4 @@
-// What the survey of one question has found.
+// The findings for one question (see questions.ts): its measurements, warnings and recommendation.
 
 import type { ResultFacts } from "../../measure/result.ts";
 import { factorsText } from "../../plan/plan-text.ts";
@@ -12,12 +12,15 @@ export interface Findings {
   /** Whether runs are missing or incomplete. */
   readonly partial: boolean;
   readonly survey: QuorumSurvey;
-  /** Why some levels were left out. */
+  /** Why some consistency levels were skipped. */
   readonly leftOut: readonly string[];
   readonly warnings: readonly string[];
-  /** Absent for a partial one, since what was not measured to its end may be the better one. */
+  /**
+   * Undefined if the survey is partial, because a setting that was not fully measured might be the
+   * best.
+   */
   readonly advice: Advice | undefined;
-  /** Absent without requirements. */
+  /** Undefined if there are no requirements. */
   readonly answer: ResultFacts["answer"];
 }
 
@@ -41,7 +44,10 @@ export function hasRequirements({ requirements }: Question): boolean {
   return Object.keys(requirements).length > 0;
 }
 
-/** `clients 16, valueBytes 100`; empty for a question alone. */
+/**
+ * Returns a label such as `clients 16, valueBytes 100`, or an empty string if there is only one
+ * question. The label is part of the journal keys.
+ */
 export function nameQuestion({ factors }: Question): string {
   return factorsText(factors);
 }

@@ -1,12 +1,12 @@
 // The method of `quorum`: measures the cost and benefit of N, R and W.
 //
-//  1. The spec asks one question for each combination of its values (questions.ts).
-//  2. A survey measures each 1 <= R, W <= N, or pairs of levels (survey.ts). All runs of a question
-//     have the same seed.
+//  1. The spec is expanded into questions, one for each combination of its values (questions.ts).
+//  2. For each question, a survey measures every 1 <= R, W <= N, or pairs of consistency levels
+//     (survey.ts). All runs of a question have the same seed.
 //  3. Each question is answered as soon as its survey has ended.
 //
-// A survey decides by its rows alone. After an interrupt it therefore asks for the same runs again,
-// and finds the finished ones in the journal.
+// A survey chooses its next runs only from the rows measured so far. After an interruption it
+// therefore plans the same runs again, and finds the finished ones in the journal.
 
 import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
@@ -31,7 +31,10 @@ import { measureSweep } from "./sweep.ts";
 export interface QuorumOptions {
   /** The parent of the temporary folders for data. Default: `results`. */
   readonly dir?: string | undefined;
-  /** Flags outside of the spec, which the `config` of a result has had in every release. */
+  /**
+   * Flags that are not part of the spec, but that every release has recorded in a result's
+   * `config`.
+   */
   readonly outputFlags?: Readonly<Record<string, unknown>>;
   /** Receives the answer to each question before the next one is measured. */
   readonly onAnswer?: ((findings: Findings) => void) | undefined;
@@ -40,7 +43,7 @@ export interface QuorumOptions {
 export interface QuorumDetails {
   /** What `--json` prints. */
   readonly document: QuorumDocument;
-  /** One for each question that was begun; never empty. */
+  /** One entry for each question that was started; never empty. */
   readonly answers: readonly Findings[];
 }
 
@@ -63,7 +66,7 @@ export async function prepareQuorum(
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = QUORUM_FIELDS.record(spec, {
     targets: [target],
-    // Only virtual time has a model of latencies.
+    // Only simulated runs have a latency model.
     derived: isVirtual ? {} : { latency: undefined },
   });
   return {
@@ -109,7 +112,7 @@ async function answerQuestion(
   session: Session,
   dataParent: string,
 ): Promise<Findings> {
-  for (const reason of leftOut) session.warn(`left out: ${reason}`);
+  for (const reason of leftOut) session.warn(`skipped: ${reason}`);
   const options = { dataParent, scope: nameQuestion(question) };
   const sweep = (runs: readonly PlannedRun[]) => measureSweep(runs, scheduler, session, options);
   const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
@@ -123,6 +126,7 @@ async function checkEngine({ engine, target }: QuorumValues): Promise<void> {
   if (target !== "sim" || SIMULATED.includes(engine)) return;
   const which = SIMULATED.join(", ");
   throw new UsageError(
-    `--engine ${engine} cannot run in virtual time: give ${which}, or --target process`,
+    `--engine ${engine} is not supported in virtual time; use one ` +
+      `of ${which}, or use --target process`,
   );
 }

@@ -1,19 +1,20 @@
-// A second, slower run for settings whose replicas are far apart.
+// Plans a second, slower run for settings whose replicas are far apart.
 //
-// Clients that wait only for nearby replicas finish within milliseconds, before a write has crossed
-// the link, so no read can be stale for longer than that. Many round trips at full speed would take
-// millions of operations. The second run spans them by pausing between operations instead. Pauses
-// hide the staleness between nearby replicas, so the worse result of the two runs counts.
+// Clients that wait only for nearby replicas finish the whole run within milliseconds, before any
+// write has crossed the WAN link, so the run cannot show longer staleness. Covering many round
+// trips at full speed would take millions of operations, so the second run pauses between
+// operations instead. The pauses hide the staleness between nearby replicas, so the worse result of
+// the two runs is used.
 
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { isTooShort, ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { clientCentres } from "../../stores/measured-cluster.ts";
 
-/** Operations of a client while a write crosses the link, so that reads sample all of that time. */
+/** Operations per client during one WAN crossing, so that reads sample that entire period. */
 const OPERATIONS_PER_CROSSING = 10;
 const OPERATIONS_PER_CLIENT = 2 * ROUND_TRIPS_MIN * OPERATIONS_PER_CROSSING;
-/** Enough for some reads to come just before a write arrives. */
+/** Enough operations for some reads to happen just before a write reaches the replica. */
 const OPERATIONS_MIN = 2400;
 
 /** Returns the second run, or undefined if the first one was slow and long enough. */
@@ -24,7 +25,8 @@ export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined 
   const stepMs = oneWayMs / OPERATIONS_PER_CROSSING;
   const meanStepMs = ((row.elapsedNs / 1e6) * run.clients) / row.operations;
   if (meanStepMs >= stepMs && !isTooShort(row)) return undefined;
-  // With few operations there are fewer clients, so that this run takes no longer to simulate.
+  // If few operations were requested, use fewer clients, so that this run takes no longer to
+  // simulate.
   const affordable = Math.max(OPERATIONS_MIN, workload.operations) / OPERATIONS_PER_CLIENT;
   const centres = clientCentres(run.cluster!.replicas).length;
   const clients = Math.min(run.clients, Math.max(centres, Math.floor(affordable)));
@@ -38,7 +40,7 @@ export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined 
   };
 }
 
-/** Returns the first run's row with the worse staleness of both. */
+/** Returns the first run's row with the worse staleness of the two runs. */
 export function mergePacedRun(row: Row, paced: Row): Row {
   const both = [row.staleness!, paced.staleness!];
   const worstBy = (metric: (staleness: Staleness) => number): Staleness => {
@@ -46,7 +48,8 @@ export function mergePacedRun(row: Row, paced: Row): Row {
   };
   const stalest = worstBy(({ staleReads, reads }) => staleReads / Math.max(1, reads));
   const { behindMs } = worstBy((each) => each.behindMs?.max ?? -1);
-  // Lost updates depend on how many writes overlap, so they are those of the requested load.
+  // Lost updates depend on how many writes overlap, so they come from the run at the requested
+  // load.
   const { lostUpdates, gone } = row.staleness!;
   const thinkMs = paced.loop.kind === "closed" ? paced.loop.thinkMs! : 0;
   const pacedRun = { clients: paced.concurrency, thinkMs, elapsedMs: paced.elapsedNs / 1e6 };

@@ -1,9 +1,11 @@
-// Which levels of reads and writes are worth measuring together.
+// Decides which pairs of read and write consistency levels are worth measuring.
 //
-//  1. Levels have an order: a request that waits for more is not faster, and reads miss no more.
-//  2. So the pairs that are fresh enough are divided from the others by a staircase, and the
-//     fastest of them is at one of its corners. `alongTheEdge` follows the staircase, which leaves
-//     out every pair that waits for more than another one that is fresh enough.
+//  1. Levels are ordered: a level that waits for more replicas is never faster, and never causes
+//     more stale reads.
+//  2. In the grid of read and write levels, the boundary between the pairs that meet the staleness
+//     limit and those that do not is therefore a staircase, and the fastest acceptable pair is at
+//     one of its corners. `alongTheEdge` follows this boundary, and so skips every pair that waits
+//     for more replicas than another acceptable pair.
 
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { Level } from "../../../cluster/replication/consistency.ts";
@@ -20,12 +22,12 @@ import {
 } from "../../stores/measured-cluster.ts";
 import { type QuorumRequirements, toleratesLosses } from "./advice.ts";
 
-/** The consistency of reads and that of writes. */
+/** The consistency settings for reads and for writes. */
 export type Quorum = Pick<MeasuredCluster, "read" | "write">;
 
 /**
- * Levels from the one that waits for least. Those that wait within the client's data centre are
- * followed by the ones that stand in for them: while all answer, the nearest replicas are the same.
+ * Consistency levels, weakest first. Each local level is followed by its non-local substitutes,
+ * which wait for the same nearest replicas as long as all nodes are reachable.
  */
 const STEPS: readonly (readonly [Level, ...Level[]])[] = [
   ["LOCAL_ONE", "ONE"],
@@ -37,12 +39,12 @@ const STEPS: readonly (readonly [Level, ...Level[]])[] = [
 
 const IN_ORDER: readonly Level[] = ["ANY", ...STEPS.flat()];
 
-/** Sorts levels by what they wait for, the least first. */
+/** Sorts levels from weakest to strongest. */
 export function inOrder(levels: readonly Level[]): Level[] {
   return levels.toSorted((a, b) => IN_ORDER.indexOf(a) - IN_ORDER.indexOf(b));
 }
 
-/** The levels with which requests go on after the losses, in order. */
+/** Lists the levels at which requests still succeed after the required losses, weakest first. */
 export function levelsThatSurvive(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
   const survives = (level: Level): boolean => {
     if (whyImpossible(replicas, level, "read") !== undefined) return false;
@@ -56,9 +58,9 @@ export function levelsThatSurvive(replicas: ByCentre, requirements: QuorumRequir
 /**
  * Returns the write levels whose acknowledged writes survive the losses: one for each number of
  * replicas that they wait for, the fewest first. Levels that stop accepting writes after a loss are
- * returned only if there are no others.
+ * returned only if no other level qualifies.
  *
- * @param candidates in order; the default is all levels.
+ * @param candidates sorted weakest first; the default is all levels
  */
 export function listDurableLevels(
   replicas: ByCentre,
@@ -75,7 +77,7 @@ export function listDurableLevels(
   return [...byCopies].sort(([a], [b]) => a - b).map(([, levels]) => levels[0]!);
 }
 
-/** Whether writes at this level go on after each of the required losses. */
+/** Whether writes at this level still succeed after each of the required losses. */
 export function acceptsWrites(
   replicas: ByCentre,
   level: Level,
@@ -84,7 +86,7 @@ export function acceptsWrites(
   return toleratesLosses(lossesSurvived(replicas, { level }, "write"), required);
 }
 
-/** Undefined where the replicas are enough for the level. */
+/** Explains why there are too few replicas for the level. Returns undefined if there are enough. */
 export function whyImpossible(
   replicas: ByCentre,
   level: Level,
@@ -100,10 +102,10 @@ export function whyImpossible(
 }
 
 /**
- * Saddleback search: starts with the weakest reads and the strongest writes. From a pair that is
- * fresh enough it goes on to weaker writes, and from any other one to stronger reads.
+ * Saddleback search: starts with the weakest reads and the strongest writes. If a pair meets the
+ * staleness limit, the search moves to weaker writes, and otherwise to stronger reads.
  *
- * @param reads in order; so are the writes.
+ * @param reads sorted weakest first, as is `writes`
  */
 export async function alongTheEdge(
   reads: readonly Level[],
@@ -119,11 +121,11 @@ export async function alongTheEdge(
 }
 
 /**
- * Returns the faults of one run for each loss that the requirements name. A run cuts off that many
- * nodes or data centres, each from all others. Its clients still reach it, as those in a data
- * centre do that the others have lost.
+ * Returns the faults for one run per loss in the requirements. Each run partitions the given number
+ * of nodes or data centres, each from all others. Clients can still reach the isolated nodes, just
+ * as clients inside an isolated data centre can.
  *
- * @param forMs from the beginning of the measured part.
+ * @param forMs the duration of the partition, from the start of the measured phase
  */
 export function planLosses(
   { nodes, replicas }: MeasuredCluster,

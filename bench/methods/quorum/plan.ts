@@ -12,7 +12,7 @@ import { identifyRun } from "./sweep.ts";
 
 export interface PlannedQuestion extends SurveyPlan {
   readonly question: Question;
-  /** The run of each of `quorums`. */
+  /** The planned run for each entry of `quorums`. */
   readonly runs: readonly PlannedRun[];
 }
 
@@ -39,12 +39,14 @@ export async function describePlan(
     estimatedMs,
     runs: isOpen ? undefined : left.length,
     summary: [
-      `${settings}${time}${isOpen ? "; their results may add runs" : ""}`,
-      ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} done already`]),
+      `${settings}${time}${isOpen ? "; more runs may follow, depending on the results" : ""}`,
+      ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} already done`]),
     ],
     details: [
       ...planned.flatMap(listSettings),
-      ...(isOpen ? ["the results decide on:", ...further.map((text) => `  ${text}`)] : []),
+      ...(isOpen
+        ? ["runs that may follow, depending on the results:", ...further.map((text) => `  ${text}`)]
+        : []),
     ],
   };
 }
@@ -54,7 +56,7 @@ function listSettings({ question, quorums, leftOut }: PlannedQuestion): string[]
   return [
     ...(name === "" ? [] : [`${name}:`]),
     ...quorums.map((quorum) => `  ${formatQuorum(quorum)}`),
-    ...leftOut.map((reason) => `  left out: ${reason}`),
+    ...leftOut.map((reason) => `  skipped: ${reason}`),
   ];
 }
 

@@ -25,7 +25,7 @@ export interface PredictionState extends PredictionProgress {
 }
 
 interface PredictOptions {
-  /** As the text of `--samples`. The default depends on the number of replicas. */
+  /** The value of `--samples`, unparsed. The default depends on the number of replicas. */
   readonly samples?: string | undefined;
   readonly onProgress?: (state: PredictionState) => void;
 }

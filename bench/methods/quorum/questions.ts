@@ -1,4 +1,5 @@
-// Turns the spec of `quorum` into questions: one for each combination of the values that it lists.
+// Expands the spec of `quorum` into questions. A question is one combination of the values that the
+// spec lists, for which the command finds the best quorum.
 
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
@@ -30,27 +31,27 @@ const CONFLICTS: readonly ConflictMode[] = ["lww", "dvv", "vector-clock"];
 const TARGETS = ["sim", "process", "processes"] as const;
 const ADDRESS = /^[^\s/,]+:\d+$/;
 
-/** Levels that the user gave, in order; absent for all. */
+/** The consistency levels that the user gave, weakest first. An absent list means all levels. */
 export interface GivenLevels {
   readonly reads?: readonly Level[] | undefined;
   readonly writes?: readonly Level[] | undefined;
 }
 
-/** The quorums to measure for one value of each field. */
+/** One combination of field values, for which the quorums are measured and compared. */
 export interface Question {
   readonly values: QuorumValues;
-  /** The settings in which it differs from other questions; empty for one alone. */
+  /** The settings that distinguish this question from the others; empty if it is the only one. */
   readonly factors: Factors;
   readonly planRun: (quorum: Quorum) => PlannedRun;
-  /** One of its runs, for what they have in common. */
+  /** A representative run, for reading the settings that all runs of the question share. */
   readonly run: PlannedRun;
   readonly cluster: MeasuredCluster;
-  /** Undefined for R and W as counts. */
+  /** Undefined if R and W are replica counts instead of levels. */
   readonly levels: GivenLevels | undefined;
   readonly requirements: QuorumRequirements;
 }
 
-/** Combines one value of each field with one of every other. Throws UsageError. */
+/** Returns one question for each combination of field values. Throws UsageError. */
 export function parseQuestions(values: QuorumValues): Question[] {
   const all = distinctRuns(
     combineFlags(values, isList).map(({ flags: values }) => {
@@ -64,7 +65,7 @@ export function parseQuestions(values: QuorumValues): Question[] {
       return { values, combination, planRun, run, cluster, levels, requirements };
     }),
   );
-  // There are as many nodes as --n or --dc say.
+  // The number of nodes follows from --n or --dc, so it is not a separate factor.
   return all.map(({ factors: { nodes: _, ...factors }, ...question }) => ({
     ...question,
     factors,
@@ -74,7 +75,7 @@ export function parseQuestions(values: QuorumValues): Question[] {
 const LISTS: ReadonlySet<string> = new Set(["n", "workload", "conflicts"]);
 
 function isList(name: string, text: string): boolean {
-  // The name of a file may have a comma.
+  // A file name may contain a comma.
   const isModels = () => parseList("--latency", text).every((each) => MODELS.has(each));
   return LISTS.has(name) || QUORUM_FIELDS.isList(name) || (name === "latency" && isModels());
 }
@@ -97,7 +98,10 @@ function plan(
   const workload = { ...asked.workload, warmupOperations: 0 };
   const { seed } = part;
   if (values.dc !== undefined && values.latency === "wan") {
-    throw new UsageError("--latency wan has nodes that are far of its own: with --dc give --wan");
+    throw new UsageError(
+      "--latency wan already models distant nodes and cannot be " +
+        "combined with --dc; use --wan instead",
+    );
   }
   // Rejects an invalid model or workload before the first run.
   modelOf(values.latency);
@@ -125,7 +129,7 @@ function plan(
       conflicts,
       sloppy: false,
       wanMs,
-      // The prediction beside the measured staleness applies only to such reads.
+      // The prediction that is shown next to the measured staleness assumes these settings.
       fanOut: "all",
       repair: "off",
       ...(where.target === "sim" ? { latency: values.latency } : {}),
@@ -134,7 +138,7 @@ function plan(
   return { planRun, combination: onlyCombination(part) };
 }
 
-/** Undefined for R and W as counts. Throws UsageError for impossible levels. */
+/** Returns undefined if R and W are replica counts. Throws UsageError for impossible levels. */
 function parseLevels(
   { dc, readLevel, writeLevel }: QuorumValues,
   { replicas }: MeasuredCluster,
@@ -156,13 +160,15 @@ function parseLevels(
   };
 }
 
-/** The name of a target, or the addresses of a running cluster. */
+/** Parses `--target`: the name of a target, or the addresses of a running cluster. */
 function parseTarget({ target }: QuorumValues): Pick<PlannedRun, "target" | "addresses"> {
   const addresses = target.split(",").map((part) => part.trim());
   if (addresses.every((part) => ADDRESS.test(part))) return { target: "remote", addresses };
   const name = TARGETS.find((each) => each === target);
   if (name !== undefined) return { target: name };
-  throw new UsageError(`--target ${target}: give ${TARGETS.join(", ")}, or HOST:PORT,... of nodes`);
+  throw new UsageError(
+    `--target must be ${TARGETS.join(", ")}, or node addresses (HOST:PORT,...), got "${target}"`,
+  );
 }
 
 /** Parses the requirements; absent fields require nothing. */
@@ -194,7 +200,7 @@ function parseLosses(values: QuorumValues, cluster: MeasuredCluster): QuorumRequ
   return Object.fromEntries(largest);
 }
 
-/** A fraction, or as `0.1%`, which is how it is printed. */
+/** Parses a fraction, or a percentage such as `0.1%`, which is how staleness is printed. */
 function parseStaleness(text: string): number {
   const [, percent] = /^(.*?)\s*%$/.exec(text) ?? [];
   if (percent === undefined) return parseNumber("--staleness", text, { min: 0, max: 1 });
@@ -208,7 +214,9 @@ function parseLoss(
 ): QuorumRequirements {
   if (survive.includes(",")) {
     const separate = survive.split(",").map((loss) => `--survive ${loss.trim()}`);
-    throw new UsageError(`--survive ${survive} names several losses: write ${separate.join(" ")}`);
+    throw new UsageError(
+      `--survive accepts one loss at a time, got "${survive}"; use ${separate.join(" ")}`,
+    );
   }
   const [, what, digits] = /^(nodes|dc)=(\d+)$/.exec(survive) ?? [];
   const count = Number(digits);
@@ -218,7 +226,8 @@ function parseLoss(
   if (what === "dc" && dc !== undefined && count < counts.length) return { surviveCentres: count };
   const fix =
     dc === undefined
-      ? "write nodes=1 or more, and fewer than --n"
-      : `give nodes=1 to nodes=${all - 1}, or dc=1 and fewer than --dc has`;
-  throw new UsageError(`--survive ${survive}: ${fix}`);
+      ? "use nodes=K, where K is at least 1 and less than --n"
+      : `use nodes=1 to nodes=${all - 1}, or dc=K, where K is at least 1 and less than the ` +
+        "number of data centres in --dc";
+  throw new UsageError(`invalid --survive ${survive}; ${fix}`);
 }

@@ -7,7 +7,7 @@ import { clusterFactors } from "../../stores/measured-cluster.ts";
 import { type Findings, nameQuestion } from "./findings.ts";
 import type { QuorumValues } from "./spec.ts";
 
-/** @param values of the complete spec, with its lists */
+/** @param values the values of the complete spec, before its lists are expanded */
 export function summarizeAnswers(
   values: QuorumValues,
   answers: readonly Findings[],
@@ -20,7 +20,7 @@ export function summarizeAnswers(
     return {
       ...others,
       ...Object.fromEntries(sizes.map(([name, n]) => [name, `${n}`])),
-      // A single loss is a text, as in the results of earlier releases.
+      // A single loss is stored as a string, as in the results of earlier releases.
       ...(survive.length > 0 && { survive: survive.length === 1 ? survive[0] : survive }),
     };
   });
@@ -32,7 +32,7 @@ export function summarizeAnswers(
   };
 }
 
-/** Rows with several answers say which they belong to. */
+/** If there are several questions, labels each row with the factors of its question. */
 function labelRows({ question: { factors }, survey }: Findings): Row[] {
   return survey.runs().map(({ run, row }) => {
     if (Object.keys(factors).length === 0) return row;
@@ -52,7 +52,7 @@ function answerToAll(answers: readonly Findings[]): ResultFacts["answer"] {
 }
 
 function formatTitle({ n, dc, readLevel, writeLevel }: QuorumValues): string {
-  if (dc !== undefined) return `N=${n} in each of ${dc}: levels of reads and writes`;
+  if (dc !== undefined) return `N=${n} in each of ${dc}: read and write levels`;
   const isByLevel = readLevel !== undefined || writeLevel !== undefined;
-  return isByLevel ? `N=${n}: levels of reads and writes` : `N=${n}: every R and W`;
+  return isByLevel ? `N=${n}: read and write levels` : `N=${n}: every R and W`;
 }

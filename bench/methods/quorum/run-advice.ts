@@ -1,9 +1,10 @@
-// The advice of `run` has one line for each set of clusters measured under the same conditions.
+// Builds the quorum advice that `run` prints: one line for each set of clusters that were measured
+// under the same conditions.
 //
-//  1. A setting with an unusable run is excluded, and named with the reason.
-//  2. The settings that promise fresh reads (advice.ts) are ranked by latency. If
-//     there is none, all settings are ranked by their share of stale reads.
-//  3. A setting is recommended only if it is better than each of the others.
+//  1. A setting with an unusable run is excluded, and listed with the reason.
+//  2. The settings that guarantee fresh reads (advice.ts) are ranked by latency. If there are none,
+//     all settings are ranked by their fraction of stale reads.
+//  3. A setting is recommended only if it is better than every other one.
 
 import {
   describeRatio,
@@ -64,7 +65,7 @@ function summarize(
   const summaries = new Map<Row, QuorumRow>();
   for (const row of rows) {
     const run = findRun(row);
-    // Levels of other databases are not ours to compare.
+    // Only ringbench's own clusters are compared, not the consistency levels of other databases.
     if (run?.cluster !== undefined && row.staleness?.reads) {
       summaries.set(row, summarizeRun(row, run));
     }
@@ -92,28 +93,29 @@ function recommend(settings: readonly Setting[]): string {
 }
 
 function describeFastest(settings: readonly Setting[]): string {
-  const among = "of the settings whose reads miss nothing";
-  if (settings.length === 1) return `take ${settings[0]!.name}: ${among}, it is the only candidate`;
+  const among = "among the settings without stale reads";
+  if (settings.length === 1)
+    return `Recommended: ${settings[0]!.name}, the only candidate ${among}`;
   const lead = findLead(settings, MEDIAN_LATENCY, (summary) => sumLatencies(summary, "p50"));
   if ("tie" in lead) return `${among}, the lowest latency (median read plus write) ${lead.tie}`;
-  return `take ${lead.best.name}: ${among}, it has the lowest latency, ${lead.ratio}`;
+  return `Recommended: ${lead.best.name}; ${among}, it has the lowest latency, ${lead.ratio}`;
 }
 
 function describeFreshest(settings: readonly Setting[]): string {
-  const all = "with every setting reads may miss writes";
+  const all = "every setting allows stale reads";
   if (settings.length === 1) return all;
   const lead = findLead(settings, STALE_READS, estimateStaleShare);
-  if ("tie" in lead) return `${all}, and the lowest share ${lead.tie}`;
+  if ("tie" in lead) return `${all}, and the lowest stale fraction ${lead.tie}`;
   const isMeasured = [...lead.best.summaries.values()].every((summary) => {
     return estimateStaleShare(summary) === summary.staleReadFraction;
   });
-  const how = isMeasured ? "did" : "are predicted to";
-  return `${all}, least with ${lead.best.name}: ${lead.median} of them ${how}`;
+  const how = isMeasured ? "measured" : "predicted";
+  return `${all}; ${lead.best.name} has the fewest, at ${lead.median} (${how})`;
 }
 
 type Lead =
   | { readonly best: Setting; readonly median: string; readonly ratio: string }
-  /** The predicate of a sentence about the lowest value. */
+  /** Describes a tie, as the end of a sentence that begins with "the lowest latency" or similar. */
   | { readonly tie: string };
 
 /** @param settings at least two */
@@ -147,7 +149,9 @@ function findLead(
   return { tie: `is shared by ${names}, which are ${EQUIVALENT}` };
 }
 
-/** Returns the measured share, or the predicted one if that is above the measured interval. */
+/**
+ * Returns the measured stale fraction, or the predicted one if that is above the measured interval.
+ */
 function estimateStaleShare(row: QuorumRow): number {
   const predicted = row.predictedStaleFraction ?? 0;
   return predicted > row.staleReadInterval[1] ? predicted : row.staleReadFraction;

@@ -1,4 +1,4 @@
-// The spec of `quorum`: its fields, and the combinations of them that make no sense.
+// Declares the fields of `quorum`, and rejects invalid combinations of them.
 
 import { type Spec, SpecFields, WITH_CODE } from "../../spec/fields.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
@@ -9,17 +9,23 @@ const LIST = { isList: true } as const;
 export const QUORUM_FIELDS = new SpecFields(
   "quorum",
   [
-    { flag: "--n <n>", text: "replicas of a key; with --dc in each data centre", default: "3" },
-    { flag: "--dc <name:n,...>", text: "data centres with their nodes: levels instead of R and W" },
-    { flag: "--read-level <level,...>", text: "only these levels for reads: LOCAL_QUORUM" },
-    { flag: "--write-level <level,...>", text: "the same for writes" },
+    { flag: "--n <n>", text: "replicas per key (in each data centre, with --dc)", default: "3" },
+    {
+      flag: "--dc <name:n,...>",
+      text: "data centres and their node counts; compares levels, not R and W",
+    },
+    {
+      flag: "--read-level <level,...>",
+      text: "measure only these read levels, such as LOCAL_QUORUM",
+    },
+    { flag: "--write-level <level,...>", text: "measure only these write levels" },
     {
       flag: "--wan <time>",
       text: "one-way latency between data centres in virtual time (default: 0)",
     },
     {
       flag: "--target <target>",
-      text: "sim: virtual time; process, processes; or HOST:PORT,... of a cluster that runs",
+      text: "sim (virtual time), process, processes, or HOST:PORT,... of a running cluster",
       default: "sim",
     },
     {
@@ -29,15 +35,15 @@ export const QUORUM_FIELDS = new SpecFields(
     },
     {
       flag: "--workload <name>",
-      text: "as `engines --help --all` lists them",
+      text: "a workload listed by `engines --help --all`",
       default: "write-read",
     },
-    { flag: "--engine <name>", text: "under every node", default: "memory" },
+    { flag: "--engine <name>", text: "storage engine of every node", default: "memory" },
     { flag: "--conflicts <mode>", text: "lww, dvv or vector-clock", default: "lww" },
     { flag: "--p99 <ms>", text: "limit for the 99th percentile of reads and writes" },
-    { flag: "--read-p99 <ms>", text: "the same for reads only" },
-    { flag: "--write-p99 <ms>", text: "the same for writes only" },
-    { flag: "--staleness <fraction>", text: "maximum share of stale reads, 0 to 1" },
+    { flag: "--read-p99 <ms>", text: "the same limit, for reads only" },
+    { flag: "--write-p99 <ms>", text: "the same limit, for writes only" },
+    { flag: "--staleness <fraction>", text: "maximum fraction of stale reads, 0 to 1" },
     {
       flag: "--survive <nodes=n|dc=n>",
       text: "failed replicas, or data centres, that requests must tolerate; repeatable",
@@ -64,7 +70,10 @@ export const QUORUM_FIELDS = new SpecFields(
   },
 );
 
-/** The command's own fields, with their defaults. The object has the given settings too. */
+/**
+ * The command's own fields, with defaults applied. At run time the object also holds any other
+ * settings that were given.
+ */
 export interface QuorumValues {
   readonly n: string;
   readonly dc?: string;
@@ -91,21 +100,25 @@ export function completeSpec(spec: Spec): QuorumValues {
   const { target, dc, wan, durable, survive } = values;
   if (durable && survive.length === 0) {
     throw new UsageError(
-      "--durable needs the loss that writes must survive: add --survive nodes=1 or --survive dc=1",
+      "--durable requires a loss that writes must survive; add --survive nodes=1 or --survive dc=1",
     );
   }
   if (wan !== undefined && dc === undefined) {
-    throw new UsageError("--wan is the way between data centres: name them, as --dc eu:3,us:3");
+    throw new UsageError(
+      "--wan sets the latency between data centres and requires --dc, such as --dc eu:3,us:3",
+    );
   }
   if (target === "process" && dc !== undefined) {
-    throw new UsageError("--target process has one data centre: give sim or processes with --dc");
+    throw new UsageError(
+      "--target process supports only one data centre; use --target sim or processes with --dc",
+    );
   }
   if (target !== "sim" && wan !== undefined) {
-    throw new UsageError(`--wan is for virtual time: nobody is far on target ${target}`);
+    throw new UsageError(`--wan is not supported on target ${target}; use --target sim`);
   }
   if (target !== "sim" && spec.latency !== undefined) {
     throw new UsageError(
-      `--latency is for virtual time: target ${target} has latencies of its own`,
+      `--latency is not supported on target ${target}, which has real latencies; use --target sim`,
     );
   }
   return values;

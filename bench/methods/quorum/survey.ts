@@ -1,13 +1,15 @@
-// Measures settings of reads and writes for `quorum`, and chooses which levels to try.
+// Runs the survey for one question of `quorum`: chooses which read and write settings to try, and
+// measures them.
 //
-//  1. Each setting is measured while all nodes answer.
-//  2. If it promises no fresh reads, and was too fast for the distance between its replicas, it is
-//     measured again at a slower pace (pacing.ts).
-//  3. If it then seems fresh enough, it is measured once more with each loss that it has to
-//     survive: reads are stale where a node or a data centre is cut off.
-//  4. With a limit for stale reads, levels are tried along the edge of what is fresh enough
-//     (pairs.ts); otherwise those that are common.
-//  5. If the best pair can lose acknowledged writes in a loss, the cheapest that cannot are added.
+//  1. Each setting is measured with all nodes reachable.
+//  2. If it does not guarantee fresh reads, and the run was too short for the distance between its
+//     replicas, it is measured again at a slower pace (pacing.ts).
+//  3. If it then appears to meet the staleness limit, it is measured once more under each loss that
+//     it must survive, because an isolated node or data centre serves stale reads.
+//  4. With a staleness limit, the levels along the boundary of that limit are tried (pairs.ts).
+//     Otherwise, commonly used levels are tried.
+//  5. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
+//     are added.
 
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -43,18 +45,21 @@ interface SurveyParts {
   readonly planRun: (quorum: Quorum) => PlannedRun;
 }
 
-/** Requests take a second to give up on what is cut off, and go on elsewhere only then. */
+/**
+ * The minimum duration of a loss. Requests to an isolated node take a second to time out before
+ * they are retried elsewhere.
+ */
 const LOSS_MS_MIN = 3000;
 
 /**
- * Each client keeps the pace that it had without the loss. Otherwise those that are cut off would
- * be through at once, as their writes fail sooner, and before there is much to miss.
+ * Each client keeps the pace that it had without the loss. Otherwise isolated clients, whose writes
+ * fail quickly, would finish almost at once, before there are many writes for their reads to miss.
  */
 const PACED = { kind: "open", arrivals: "constant", schedule: "client" } as const;
 
 interface Measured {
   readonly run: PlannedRun;
-  /** Undefined for a run that gave no row. */
+  /** Undefined if the run produced no row. */
   readonly row: Row | undefined;
 }
 
@@ -68,7 +73,7 @@ export class QuorumSurvey {
   readonly #measured: Measured[] = [];
   /** Whether a paced run, or one with a loss, is missing or incomplete. */
   #lacksFollowUps = false;
-  /** The error that ended the survey early, except for an interrupt. */
+  /** The error that ended the survey early. An interrupt does not count as an error. */
   failure: unknown;
 
   constructor(parts: SurveyParts) {
@@ -90,7 +95,9 @@ export class QuorumSurvey {
     return this.measure(quorums.filter((quorum) => this.#find(quorum) === undefined));
   }
 
-  /** Summarizes the settings that gave rows, or only those that were measured to their end. */
+  /**
+   * Summarizes the settings that produced rows. With `isCompleteOnly`, partial rows are skipped.
+   */
   summarize(isCompleteOnly = false): QuorumRow[] {
     return this.#measured.flatMap(({ run, row }) => {
       return row === undefined || (isCompleteOnly && row.partial) ? [] : [summarizeRun(row, run)];
@@ -104,7 +111,7 @@ export class QuorumSurvey {
     return this.#findShortfalls(run, row).every(({ kind }) => kind !== "staleness");
   }
 
-  /** The settings that gave rows. */
+  /** Returns the runs that produced rows. */
   runs(): CompletedRun[] {
     return this.#measured.flatMap(({ run, row }) => (row === undefined ? [] : [{ run, row }]));
   }
@@ -125,7 +132,9 @@ export class QuorumSurvey {
     });
   }
 
-  /** Executes the further runs that each complete setting needs, and merges them into its row. */
+  /**
+   * Executes the follow-up runs for each completely measured setting, and merges them into its row.
+   */
   async #followUp(
     settings: readonly Measured[],
     plan: (run: PlannedRun, row: Row) => PlannedRun[],
@@ -168,7 +177,9 @@ export class QuorumSurvey {
     return advise([summarizeRun(row, run)], this.#parts.requirements).checked[0]!.shortfalls;
   }
 
-  /** Whether only a loss can show if the setting is fresh enough. */
+  /**
+   * Whether the setting must be measured under a loss to decide if it meets the staleness limit.
+   */
   #needsLoss(run: PlannedRun, row: Row): boolean {
     const { staleness } = this.#parts.requirements;
     if (run.target !== "sim" || staleness === undefined) return false;
@@ -184,7 +195,10 @@ function planPacing(run: PlannedRun, row: Row): PlannedRun[] {
   return paced === undefined ? [] : [paced];
 }
 
-/** Of several losses, the row keeps the one whose share of stale reads may be highest. */
+/**
+ * Merges a loss run into a row. Of several losses, the row keeps the one with the highest upper
+ * bound on stale reads.
+ */
 function mergeLoss(row: Row, loss: CompletedRun): Row {
   const { reads, staleReads, interval, behindMs } = loss.row.staleness!;
   const earlier = row.staleness!.withLoss;
@@ -212,9 +226,9 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
 export interface SurveyPlan {
   /** The settings that are measured whatever the results are. */
   readonly quorums: readonly Quorum[];
-  /** Why some levels are left out. */
+  /** Why some consistency levels are skipped. */
   readonly leftOut: readonly string[];
-  /** The runs that the results may add, in words. */
+  /** Descriptions of the runs that may follow, depending on the results. */
   readonly further: readonly string[];
 }
 
@@ -228,7 +242,7 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
   const further = describeFurtherRuns(question);
   if (levels === undefined) return { quorums: listCounts(Number(values.n)), leftOut: [], further };
   if (requirements.staleness === undefined) return { ...listUsualPairs(replicas, levels), further };
-  // The path along the edge is known up to the first pair whose freshness has to be measured.
+  // The search path is known in advance only up to the first pair whose staleness must be measured.
   const lasting = levelsThatSurvive(replicas, requirements);
   const quorums: Quorum[] = [];
   let isKnown = true;
@@ -248,16 +262,16 @@ function describeFurtherRuns({ run, cluster, levels, requirements }: Question): 
   return [
     levels !== undefined &&
       hasLimit &&
-      "other pairs of levels, until the cheapest one that is fresh enough is found",
+      "other pairs of levels, until the cheapest one within the staleness limit is found",
     levels !== undefined &&
       hasLoss &&
-      "the cheapest pairs that keep acknowledged writes in a loss, if the best one does not",
+      "the cheapest pairs that preserve acknowledged writes during a loss, if the best does not",
     hasDistance &&
-      "a slower run of each setting that may be stale and ends too soon for distant replicas",
+      "a slower rerun of each setting that may read stale data, if its run was too short",
     run.target === "sim" &&
       hasLimit &&
       hasLoss &&
-      "a run with each loss, for each setting that seems fresh enough without promising it",
+      "a run under each loss, for each setting that meets the staleness limit without a guarantee",
   ].filter((text) => text !== false);
 }
 
@@ -278,7 +292,8 @@ async function surveyLevels(
   const { reads = lasting, writes = lasting } = given;
   await surveyEdge(survey, replicas, requirements, { reads, writes });
   if (advise(survey.summarize(), { ...requirements, durable: false }).best !== undefined) return;
-  // A pair that promises fresh reads may break fewer requirements, though it stops in a loss.
+  // A pair that guarantees fresh reads may violate fewer requirements, even though its requests
+  // fail during a loss.
   const all = levelsThatSurvive(replicas, {});
   const promising: Quorum[] = [];
   await alongTheEdge(given.reads ?? all, given.writes ?? all, (quorum) => {
@@ -309,7 +324,7 @@ async function surveyDurableLevels(
   await survey.measureNew([{ read: { level: read }, write: { level: write } }]);
 }
 
-/** Measures the pairs along the edge between those that are fresh enough and the others. */
+/** Measures the pairs along the boundary of the staleness limit (see pairs.ts). */
 async function surveyEdge(
   survey: QuorumSurvey,
   replicas: ByCentre,
@@ -320,7 +335,7 @@ async function surveyEdge(
   await alongTheEdge(reads, writes, async (quorum) => {
     next.push(quorum);
     if (alwaysMeet(replicas, quorum)) return true;
-    // No number of reads shows that none will ever be stale.
+    // No finite number of reads can prove that reads are never stale.
     if (staleness === 0) return false;
     await survey.measureNew(next);
     next = [];
@@ -329,13 +344,19 @@ async function surveyEdge(
   await survey.measureNew(next);
 }
 
-/** Pairs with fast reads: the first promises fresh ones, the second goes on without a centre. */
+/**
+ * Pairs with fast reads: the first guarantees fresh reads, and the second survives the loss of a
+ * data centre.
+ */
 const MIXED: readonly Quorum[] = [
   { read: { level: "LOCAL_QUORUM" }, write: { level: "EACH_QUORUM" } },
   { read: { level: "LOCAL_QUORUM" }, write: { level: "QUORUM" } },
 ];
 
-/** Without a limit for stale reads: each level for both, and pairs that are common. */
+/**
+ * Lists the pairs to measure without a staleness limit: each level for both reads and writes, plus
+ * common mixed pairs.
+ */
 function listUsualPairs(
   replicas: ByCentre,
   { reads, writes }: GivenLevels,

@@ -11,14 +11,16 @@ import type { Scheduler, Trial } from "../../run/scheduler.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 
 export interface SweepOutcome {
-  /** Rows by the index of their run; undefined for a run that did not start or gave no row. */
+  /** Rows by the index of their run; undefined for a run that did not start or produced no row. */
   readonly rows: readonly (Row | undefined)[];
-  /** The error that ended the sweep early, except for an interrupt. */
+  /** The error that ended the sweep early. An interrupt does not count as an error. */
   readonly failure?: unknown;
 }
 
 interface SweepOptions {
-  /** The parent of the temporary folders for data, if it has been checked. Default: `results`. */
+  /**
+   * The parent of the temporary data folders, already validated by the caller. Default: `results`.
+   */
   readonly dataParent?: string;
   /** Distinguishes equal runs of several sweeps in one journal. */
   readonly scope?: string;

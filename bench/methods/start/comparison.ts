@@ -1,4 +1,5 @@
-// One comparison of `start`: the engines side by side on all workloads, with a choice for each.
+// Runs one comparison of `start`: measures the engines side by side on all workloads, and
+// recommends an engine for each workload.
 
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -21,36 +22,46 @@ import {
 
 export interface Comparison {
   readonly settings: TrialSettings;
-  /** The values in which it differs from the others; empty if it is the only one. */
+  /** The values that distinguish this comparison from the others; empty if it is the only one. */
   readonly factors: Readonly<Record<string, string>>;
   /** The factors as text. */
   readonly name: string;
 }
 
-/** By the name of their workload; empty if too little was measured. */
+/** The recommendation for each workload, by workload name; empty if too little was measured. */
 export type Choices = Readonly<Record<string, Choice>>;
 
-/** In a result, the names of workloads and failed engines include that of the comparison. */
+/**
+ * The outcome of a comparison. Workload names and failed engines are qualified with the
+ * comparison's name.
+ */
 export interface Compared extends Pick<ResultFacts, "rows" | "config"> {
   readonly choices: Choices;
   readonly failed: ResultFacts["skipped"];
 }
 
 interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "scheduler"> {
-  /** The approximate time of the comparison. */
+  /** The approximate duration of the comparison. */
   readonly seconds: number;
   readonly onChoices?: ((choices: Choices, comparison: string) => void) | undefined;
 }
 
-/** Overhead of a trial: a process, opening, and what the engine has left to do; part of loading. */
+/**
+ * The overhead of one trial: starting a process, opening the store, the engine's pending background
+ * work, and a portion of the loading time.
+ */
 const OVERHEAD_SECONDS = 2.2;
-/** Part of the time of a workload in which its code and caches warm up. */
+/** The fraction of a workload's time that is used to warm up code and caches. */
 const WARMUP_PART = 0.25;
 const WORKLOAD_SECONDS = { min: 0.05, max: 2 };
-/** In less time nothing warms up. */
+/** Workloads shorter than this get no warm-up, because it would have no effect. */
 const SHORT_SECONDS = 0.1;
 
-/** @param seconds that one trial of one engine may take */
+/**
+ * Divides the time of a trial into warm-up and measurement for each workload.
+ *
+ * @param seconds the time that one trial of one engine may take
+ */
 export function chooseShape(seconds: number, workloads: number): TrialShape {
   const each = (seconds - OVERHEAD_SECONDS) / workloads;
   const all = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, each));
@@ -104,7 +115,7 @@ async function measureEngines(
   return { records, choices: Object.fromEntries(choices) };
 }
 
-/** The settings by their names, as `engines` gives them. */
+/** Describes the settings under the same names that `engines` uses. */
 function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<string, unknown> {
   const { workloads, engines, durability, load, cold, cacheBytes, shape, seed } = options;
   const { offer, ...asked } = load;

@@ -1,10 +1,10 @@
-// The method of `npm start`: names an engine for each of YCSB's core workloads, and measures the
-// quorums of a cluster, in under three minutes.
+// The method of `npm start`: recommends an engine for each of YCSB's core workloads, and measures
+// the quorums of a cluster, in under three minutes.
 //
-//  1. The preset `first-look` names the engines, workloads and quorums.
+//  1. The `first-look` preset defines the engines, workloads and quorums.
 //  2. The engines are measured side by side (choose/trials.ts), on data larger than their caches.
-//     In each trial an engine runs all workloads, one after the other.
-//  3. Every R and W of a cluster is measured in virtual time.
+//     In each trial, an engine runs all workloads one after the other.
+//  3. Every combination of R and W is measured on a simulated cluster, in virtual time.
 
 import path from "node:path";
 import { formatRoughly } from "../../../reports/text/format.ts";
@@ -42,9 +42,9 @@ import { type PresetComparison, planSweep, readComparison, readPreset } from "./
 import { START_FIELDS, type StartSpec } from "./spec.ts";
 
 export interface StartOptions {
-  /** The output folder, in which the data is kept meanwhile. */
+  /** The output folder, which also holds the temporary data during the run. */
   readonly out: string;
-  /** Called as each comparison ends, with its name, which is empty if it is the only one. */
+  /** Called when a comparison ends. The comparison's name is empty if it is the only one. */
   readonly onChoices?: (choices: Choices, comparison: string) => void;
 }
 
@@ -89,7 +89,7 @@ export async function prepareStart(
     return { settings: { ...run, engines: found, shape }, factors, name: factorsText(factors) };
   });
   const rounds = await Promise.all(comparisons.map(({ settings }) => planFirstRound(settings)));
-  // The preset may change, so the result records what it says.
+  // The preset may change in later releases, so the result records the values taken from it.
   const derived = {
     engines: names,
     clients: String(widest.load.clients),
@@ -110,7 +110,7 @@ export async function prepareStart(
   };
 }
 
-/** Applies the settings of a spec to those of the preset. Throws UsageError. */
+/** Overrides the settings of the preset with those of the spec. Throws UsageError. */
 function readSettings(spec: StartSpec, { run }: PresetComparison) {
   const fixed = { workload: { name: "ycsb" }, load: { clients: run.load.clients } };
   const part = START_FIELDS.readSettings(spec, fixed);
@@ -129,7 +129,7 @@ interface Plan {
   readonly skipped: Installed["skipped"];
   readonly comparisons: readonly Comparison[];
   readonly sweep: readonly PlannedRun[];
-  /** The approximate time of each comparison. */
+  /** The approximate duration of each comparison. */
   readonly seconds: number;
 }
 

@@ -1,4 +1,4 @@
-// Reads the preset `first-look`, which names the engines, workloads and quorums of `start`.
+// Reads the `first-look` preset, which defines the engines, workloads and quorums of `start`.
 
 import assert from "node:assert";
 import { findPreset } from "../../../workloads/ycsb/presets.ts";
@@ -9,7 +9,8 @@ import { engineAbilities, presetFile, readExperiment } from "../../spec/experime
 import type { TrialSettings } from "../choose/trials.ts";
 
 const FILE = presetFile("first-look");
-const UNLIKE = `${FILE}: of its part engines, engines and workloads alone may have several values`;
+const UNLIKE =
+  `${FILE}: in the part "engines", only the engine and the ` + "workload may have several values";
 
 export function readPreset(): Promise<Experiment> {
   return readExperiment(FILE, {});
@@ -23,7 +24,10 @@ export interface PresetComparison {
 /** Size of the data, as a multiple of the caches. */
 const DATA_PER_CACHE = 2;
 
-/** Records per second of the total time, so that loading leaves most of a short one. */
+/**
+ * Limits the records per second of the time budget, so that loading takes only a small part of a
+ * short run.
+ */
 const RECORDS_PER_SECOND = 1000;
 
 export function readComparison(experiment: Experiment, seconds: number): PresetComparison {
@@ -60,7 +64,10 @@ export function readComparison(experiment: Experiment, seconds: number): PresetC
   };
 }
 
-/** Sorts by share of writes, since engines go on with compactions until the end of a time slice. */
+/**
+ * Sorts workloads by their fraction of writes, lowest first, because the compactions caused by
+ * writes continue until the end of the time slice and would disturb later workloads.
+ */
 function sortByWrites(workloads: readonly string[]): string[] {
   const writes = (name: string) => {
     const { properties } = findPreset(name);
@@ -73,8 +80,8 @@ function sortByWrites(workloads: readonly string[]): string[] {
 /**
  * Plans a run in virtual time for every R and W.
  *
- * @param operations number per run; 0 for no runs; undefined for that of the preset.
- * @param dataParent folder in which engines are opened once to determine their abilities.
+ * @param operations the operations per run; 0 plans no runs, and undefined uses the preset's number
+ * @param dataParent the folder in which engines are opened once to detect their capabilities
  */
 export async function planSweep(
   experiment: Experiment,

@@ -8,15 +8,18 @@ const LIST = { isList: true } as const;
 export const START_FIELDS = new SpecFields(
   "start",
   [
-    { flag: "--engines <name,...>", text: "which (default: as the preset first-look says)" },
+    {
+      flag: "--engines <name,...>",
+      text: "engines to compare (default: those of the preset first-look)",
+    },
     {
       flag: "--seconds <n>",
-      text: "approximate time for the engines, in each comparison",
+      text: "approximate duration of each engine comparison",
       default: "115",
     },
     {
       flag: "--quorum-operations <n>",
-      text: "for each R and W; 0: none (default: as in the preset)",
+      text: "operations for each R and W; 0 skips the quorums (default: as in the preset)",
     },
     WITH_CODE,
   ],
@@ -30,7 +33,7 @@ export const START_FIELDS = new SpecFields(
   },
 );
 
-/** A spec with its defaults. It lists only the fields that `start` reads by itself. */
+/** A spec with defaults applied. Only the fields that `start` reads directly are listed. */
 export interface StartSpec {
   readonly engines?: string;
   readonly seconds: string;

@@ -1,4 +1,5 @@
-// The method of `ycsb load` and `ycsb run`: measures one phase of YCSB on a store that stays.
+// The method of `ycsb load` and `ycsb run`: measures one phase of YCSB on a store whose data is
+// kept afterwards.
 
 import assert from "node:assert";
 import type { Row } from "../../../reports/model/result.ts";
@@ -22,20 +23,24 @@ export interface YcsbOptions extends StoreOptions, Pick<RunObserver, "status"> {
 }
 
 export interface YcsbDetails {
-  /** One line for each thing in the rows that the user should know. */
+  /** Warnings derived from the rows, one per line. */
   readonly findings: readonly string[];
 }
 
 /**
- * Opens the store. An engine runs in this process, so the caller must be within the memory limit
- * of the plan already; only a server that is started here gets a control group of its own.
+ * Opens the store and prepares the benchmark. An engine runs in this process, so the caller must
+ * already be running under the plan's memory limit. Only a server that is started here gets its own
+ * cgroup.
  */
 export async function prepareYcsb(
   plan: YcsbPlan,
   options: YcsbOptions,
   session: Session,
 ): Promise<Benchmark<YcsbDetails>> {
-  assert(!session.isDryRun, "ycsb has no dry run, since it opens its store to describe it");
+  assert(
+    !session.isDryRun,
+    "ycsb does not support a dry run, because it must open the store to describe it",
+  );
   const { phase, runs } = plan;
   checkReportFolder(session.out);
   if (plan.startsServer) await session.allowMemoryLimits([plan]);
@@ -45,7 +50,7 @@ export async function prepareYcsb(
   if (!isServer(spec)) {
     for (const each of runs) checkSupport(module, phase, each.workload, each.run.durability);
   }
-  // Warnings follow everything that may fail, since a failure must be a single line.
+  // Warnings are printed after all checks that may fail, so that a failure prints only one line.
   for (const warning of first.resolved.warnings) session.warn(warning);
   const cores = runs.map(({ run }) => run.cores ?? 1);
   warnOfCores(session, cores);
@@ -58,7 +63,8 @@ export async function prepareYcsb(
     engines: runs.map((each) => describeEngine(each, first)),
     withCode: spec.withCode,
     plan: { runs: runs.map(({ run }) => run), leftOut: [] },
-    // Trying the engine for an estimate would open a second store beside the user's.
+    // No estimate is made, because calibrating the engine would open a second store in addition to
+    // the user's.
     describe: async () => ({
       estimatedMs: 0,
       // A single run is not numbered.
@@ -99,7 +105,10 @@ function describeEngine({ run }: YcsbRun, first: OpenedRun): EngineRun {
   return { ...run, engine: first.run.engine, cacheBytes: Math.floor(run.cacheBytes / nodes) };
 }
 
-/** All properties replace the files and fields that they came from. Lists stay as they were. */
+/**
+ * Records the resolved properties in place of the files and flags that they came from. Flags that
+ * list several values are kept as given.
+ */
 function recordProperties({ resolved, factors }: YcsbRun) {
   const isList = { threadcount: "clients" in factors, target: "rate" in factors };
   const properties = Object.entries(resolved.inForce).filter(([name]) => {
@@ -135,10 +144,13 @@ function listFindings({ module, run, workload }: OpenedRun, rows: readonly Row[]
   const missing = operations.reduce((sum, { returns }) => sum + (returns.NOT_FOUND ?? 0), 0);
   if (missing > 0) {
     const isExpiring = wishesOf(workload).expireSeconds > 0;
-    const why = isExpiring ? "those expire" : "was it loaded with the same properties?";
+    const why = isExpiring
+      ? "the records of this workload expire"
+      : "was the store loaded with the same properties?";
     findings.push(`${missing} operations found no record: ${why}`);
   }
-  // The first notes of a row describe the store and the workload, whatever was measured.
+  // The first notes of a row are fixed descriptions of the store and the workload, so they are
+  // skipped.
   const planned = [module, run].flatMap(({ notes = [] }) => notes);
   for (const { loop, notes, factors = {} } of rows) {
     const which = ["invalid", factorsText(factors)].filter((text) => text !== "").join(", ");

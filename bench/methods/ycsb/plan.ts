@@ -34,13 +34,16 @@ export interface YcsbPlan {
   readonly runs: readonly [YcsbRun, ...YcsbRun[]];
   /** The memory limit of all runs; undefined for none. */
   readonly memoryBytes: number | undefined;
-  /** Whether the store is a database that the benchmark starts, and ends with its records. */
+  /**
+   * Whether the store is a database that the benchmark starts itself. Its records are discarded
+   * when it stops.
+   */
   readonly startsServer: boolean;
 }
 
-/** A run as far as it is known before its store is open. */
+/** The description of a run before its store is opened. */
 export interface YcsbRun {
-  /** It has one value of each list. */
+  /** The spec, with each list reduced to this run's value. */
   readonly spec: YcsbSpec;
   readonly part: PartSettings;
   readonly resolved: ResolvedProperties;
@@ -50,7 +53,10 @@ export interface YcsbRun {
   readonly factors: Factors;
 }
 
-/** Reads the files of a spec, and checks all that needs no open store. Throws UsageError. */
+/**
+ * Reads the property files of a spec, and performs all checks that do not need an open store.
+ * Throws UsageError.
+ */
 export function planYcsb(
   phase: PhaseName,
   given: Spec,
@@ -106,12 +112,16 @@ function readPart(
   const part = RUN_SETTINGS[phase].readSettings(spec, fixed, findTargetKind(spec));
   const { warmup: [warmup = 0] = [], cold: [cold] = [] } = part.workload[0]!;
   if (phase === "load" && warmup > 0) {
-    throw new UsageError("--warmup is for ycsb run, since a load measures every insert");
+    throw new UsageError(
+      "--warmup is supported only by ycsb run, because a load measures every insert",
+    );
   }
   checkGenerators(part.load[0]!.cores?.[0], spec, resolved);
   if (cold) checkCold(spec);
   if (part.memory !== undefined && spec.store !== undefined && !isStarted(spec.store)) {
-    throw new UsageError("--memory is for what ringbench starts: leave it out, or --store");
+    throw new UsageError(
+      "--memory applies only to processes that ringbench starts; remove either --memory or --store",
+    );
   }
   return part;
 }
@@ -154,13 +164,17 @@ function planRun(
   };
 }
 
-/** Throws UsageError for a store that is never cold, and ENGINE_UNSUPPORTED for a folder. */
+/**
+ * Throws UsageError for the null engine, and ENGINE_UNSUPPORTED if the folder's files cannot be
+ * evicted from the page cache.
+ */
 function checkCold({ engine, dir }: YcsbSpec): void {
-  if (engine === "null") throw new UsageError("--cold: engine null keeps nothing in files");
+  if (engine === "null")
+    throw new UsageError("--cold is not supported by engine null, which stores no files");
   checkCanBeCold(dir!);
 }
 
-/** Throws UsageError for load that cannot come from several generators. */
+/** Throws UsageError if `--cores` is combined with options that require a single load generator. */
 function checkGenerators(
   cores: number | undefined,
   { cluster, store, nodes, watch }: YcsbSpec,
@@ -168,24 +182,32 @@ function checkGenerators(
 ): void {
   if (cores === undefined) return;
   checkCores([cores], client.threadCount, "-threads");
-  if (client.status) throw new UsageError("-s shows one thread: leave it out, or --cores");
+  if (client.status)
+    throw new UsageError("-s reports the status of one thread only; remove either -s or --cores");
   if (nodes !== undefined) {
-    const fix = "start it with `cluster up`, and give --cluster";
-    throw new UsageError(`--cores: only this process reaches a cluster of --nodes; ${fix}`);
+    const fix = "start the cluster with `cluster up`, and use --cluster";
+    throw new UsageError(
+      `--cores is not supported with --nodes, whose cluster only this process can reach; ${fix}`,
+    );
   }
   if (store?.includes("#")) {
-    const why = "other processes take no module of your own";
-    throw new UsageError(`--cores: ${why}; leave it out`);
+    const why = "worker processes cannot load a custom store module";
+    throw new UsageError(`--cores is not supported because ${why}; remove --cores`);
   }
   if ((cluster ?? store) === undefined) return;
-  if (watch) throw new UsageError("--watch shows one process: leave it out, or --cores");
+  if (watch)
+    throw new UsageError("--watch shows one process only; remove either --watch or --cores");
   if (core.fieldLengthHistogramFile !== undefined) {
-    const what = "fieldlengthdistribution=histogram needs a file, which other processes do not get";
-    throw new UsageError(`${what}: leave --cores out`);
+    const what =
+      "fieldlengthdistribution=histogram requires a file, which is not sent to worker processes";
+    throw new UsageError(`${what}; remove --cores`);
   }
 }
 
-/** Throws UsageError for lists whose runs would be the same, or could not be written. */
+/**
+ * Throws UsageError for a list of values whose runs would be identical, or whose output could not
+ * be exported.
+ */
 function checkLists(
   phase: PhaseName,
   lists: readonly string[],
@@ -194,22 +216,24 @@ function checkLists(
 ): void {
   const [list] = lists;
   if (list !== undefined && phase === "load") {
-    const store = spec.dir === undefined ? "one store" : `one store, ${spec.dir}`;
-    const why = `it fills ${store}, and would fill it again for each of them`;
-    throw new UsageError(`ycsb load takes one value of ${formatFlag(list)}: ${why}`);
+    const store = spec.dir === undefined ? "the same store" : `the store in ${spec.dir}`;
+    const why = `it would load ${store} again for each value`;
+    throw new UsageError(`ycsb load accepts only one value of ${formatFlag(list)}, because ${why}`);
   }
-  // A database that is started gets the durability of each run.
+  // A database that ringbench starts is configured with the durability of each run.
   const fixedByServer = isStarted(spec.store ?? "") ? ["cache"] : ["durability", "cache"];
   const idle = lists.find((name) => fixedByServer.includes(name));
   if (idle !== undefined && isServer(spec)) {
-    throw new UsageError(`--${idle}: a store that runs has its own: leave it out`);
+    throw new UsageError(
+      `--${idle} has no effect on a running server, which has its own setting; remove --${idle}`,
+    );
   }
   if (list === undefined || (client.exporter === "text" && !client.histogramFileOutput)) return;
-  const what = "exporter and hdrhistogram.fileoutput write the figures of one run";
-  throw new UsageError(`${what}: give one value of ${formatFlag(list)}, or --json instead of them`);
+  const what = "exporter and hdrhistogram.fileoutput can only write the results of one run";
+  throw new UsageError(`${what}; use a single value of ${formatFlag(list)}, or use --json instead`);
 }
 
-/** @param name as a spec has it */
+/** @param name the field name in the spec, in camel case */
 function formatFlag(name: string): string {
   if (name === "threads" || name === "target") return `-${name}`;
   return `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;

@@ -1,4 +1,5 @@
-// Merges YCSB's properties from a preset, files, `-p` and the fields that set one. Later ones win.
+// Merges YCSB's properties from a preset, property files, `-p`, and the flags that set a property.
+// Later sources take precedence.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -22,7 +23,11 @@ export function readPropertyTexts({ preset, P: files }: YcsbSpec): string[] {
   return [lines.join("\n"), ...files.map(readPropertyFile)];
 }
 
-/** Throws UsageError. @param texts as `readPropertyTexts` returns them */
+/**
+ * Resolves the properties of a spec. Throws UsageError.
+ *
+ * @param texts the result of `readPropertyTexts`
+ */
 export function resolveSpecProperties(
   spec: YcsbSpec,
   texts: readonly string[],
@@ -53,10 +58,13 @@ function readCompressionRatio({ compressionRatio }: YcsbSpec): number {
   return workload[0]!.compressionRatio![0]!;
 }
 
-/** The origins of properties. `files` has the name of each text, which is empty for a preset. */
+/**
+ * The sources of the properties. `files` has the file name of each text, or an empty string for a
+ * preset.
+ */
 type Sources = Readonly<Record<"files" | "texts" | "overrides", readonly string[]>>;
 
-/** Combines all mistakes in properties, each with the name of its file. */
+/** Combines all property errors into one message, each with the name of its file. */
 function formatMistakes(
   { all }: WorkloadError,
   { files, texts, overrides }: Sources,
@@ -71,7 +79,7 @@ function formatMistakes(
   const format = ({ code, property = "", message }: WorkloadError) => {
     return code === "WORKLOAD_PROPERTY_UNKNOWN" ? (explain(property) ?? message) : message;
   };
-  // Mistakes on the command line have no file name and come first.
+  // Errors on the command line have no file name and come first.
   const sorted = [...byFile].toSorted(([a], [b]) => Number(a !== "") - Number(b !== ""));
   const parts = sorted.map(([file, errors]) => {
     return (file === "" ? "" : `${file}: `) + [...new Set(errors.map(format))].join("; ");
@@ -81,11 +89,11 @@ function formatMistakes(
 
 /** Throws UsageError with the name of the file if it is invalid. */
 function readPropertyFile(file: string): string {
-  // A pasted command names a file in YCSB's own folder.
+  // A command copied from YCSB's documentation refers to a file in YCSB's own folder.
   const preset = PRESETS.find(({ name }) => name === path.basename(file));
   if (preset !== undefined && !fs.existsSync(file)) {
-    const fix = `--preset ${preset.name} has YCSB's workload without the file`;
-    throw new UsageError(`cannot read ${file}: there is no such file; ${fix}`);
+    const fix = `use --preset ${preset.name} to run this YCSB workload without the file`;
+    throw new UsageError(`cannot read ${file}: no such file; ${fix}`);
   }
   // Java's property files use latin1, but some are saved as UTF-8.
   const text = readInput(file, "latin1");

@@ -11,19 +11,27 @@ import { UsageError } from "../../system/usage.ts";
 export type PhaseName = "load" | "run";
 
 export const OWN_FIELDS: readonly Field[] = [
-  { flag: "--engine <name>", text: "the engine; or give --store, or --cluster" },
-  { flag: "--dir <dir>", text: "the folder of its data; it stays" },
-  { flag: "-P <file>", text: "a property file; repeatable, later ones win", isRepeatable: true },
-  { flag: "-p <name=value>", text: "a property; repeatable, wins over files", isRepeatable: true },
+  { flag: "--engine <name>", text: "engine to measure; alternatives: --store, --cluster" },
+  { flag: "--dir <dir>", text: "data folder of the engine; kept after the run" },
+  {
+    flag: "-P <file>",
+    text: "a property file; repeatable, later files take precedence",
+    isRepeatable: true,
+  },
+  {
+    flag: "-p <name=value>",
+    text: "a property; repeatable, overrides property files",
+    isRepeatable: true,
+  },
   {
     flag: "--preset <name>",
-    text: `one of our own: ${PRESETS[0]!.name} to ${PRESETS.at(-1)!.name}`,
+    text: `a built-in workload: ${PRESETS[0]!.name} to ${PRESETS.at(-1)!.name}`,
   },
   { flag: "--threads <n>", text: "logical clients (YCSB: -threads)" },
-  { flag: "--target <ops>", text: "operations a second over all clients (YCSB: -target)" },
-  { flag: "-s", text: "a status line on standard error every status.interval" },
-  { flag: "-l <label>", text: "goes in front of status lines" },
-  { flag: "--db <class>", text: "YCSB's binding: refused, use --store or --engine" },
+  { flag: "--target <ops>", text: "operations per second over all clients (YCSB: -target)" },
+  { flag: "-s", text: "print a status line on standard error every status.interval" },
+  { flag: "-l <label>", text: "prefix for status lines" },
+  { flag: "--db <class>", text: "YCSB's binding: not supported, use --store or --engine" },
   { flag: "--load", text: "YCSB's flag for the load phase: only with ycsb load" },
   { flag: "-t", text: "YCSB's flag for the transaction phase: only with ycsb run" },
   { flag: "--watch", text: "print engine metrics every second on standard error" },
@@ -57,7 +65,7 @@ const TAKEN: Readonly<Record<PhaseName, TakenSettings>> = {
   },
 };
 
-/** The settings of the runs. Those of a cluster are read when its store is opened. */
+/** The settings of the runs. Cluster settings are read later, when the store is opened. */
 export const RUN_SETTINGS = {
   load: new SpecFields("ycsb load", [], TAKEN.load),
   run: new SpecFields("ycsb run", [], TAKEN.run),
@@ -72,7 +80,7 @@ export const YCSB_FIELDS = {
   run: new SpecFields("ycsb run", ALL_OWN_FIELDS, { ...TAKEN.run, ...CLUSTER_SETTINGS }),
 };
 
-/** A spec with its defaults. It has the fields of `RUN_SETTINGS` too. */
+/** A spec with defaults applied. At run time it also holds the fields of `RUN_SETTINGS`. */
 export interface YcsbSpec extends ClusterSpec {
   readonly engine?: string;
   readonly dir?: string;
@@ -93,7 +101,7 @@ export interface YcsbSpec extends ClusterSpec {
   readonly withCode?: true;
 }
 
-/** Whether the store is another program, with settings of its own. */
+/** Whether the store is an external server, which has its own settings. */
 export function isServer({ store, cluster }: YcsbSpec): boolean {
   return (store ?? cluster) !== undefined;
 }
@@ -106,23 +114,27 @@ export function findTargetKind({ store, cluster, nodes }: YcsbSpec): TargetKind 
 
 /** Throws UsageError for fields that are missing, or that contradict each other. */
 export function checkSpec(phase: PhaseName, spec: YcsbSpec): void {
-  if (spec.load && phase !== "load") throw new UsageError("-load goes with ycsb load");
-  if (spec.t && phase !== "run") throw new UsageError("-t goes with ycsb run");
+  if (spec.load && phase !== "load") throw new UsageError("-load is valid only with ycsb load");
+  if (spec.t && phase !== "run") throw new UsageError("-t is valid only with ycsb run");
   if (spec.store !== undefined) {
     const others = ["engine", "dir", "cluster", "nodes"] as const;
     const other = others.find((name) => spec[name] !== undefined);
-    if (other !== undefined) throw new UsageError(`--${other} and --store: give one of them`);
+    if (other !== undefined)
+      throw new UsageError(`--${other} cannot be used with --store; remove one of them`);
   } else if (spec.cluster !== undefined) {
     const other = (["engine", "dir"] as const).find((name) => spec[name] !== undefined);
-    if (other !== undefined) throw new UsageError(`--${other} and --cluster: give one of them`);
+    if (other !== undefined)
+      throw new UsageError(`--${other} cannot be used with --cluster; remove one of them`);
   } else if (spec.engine === undefined) {
-    throw new UsageError(`--engine is missing; it is one of ${engineNames().join(", ")}`);
+    throw new UsageError(`--engine is required; use one of ${engineNames().join(", ")}`);
   }
   if (spec.dir === undefined && spec.engine !== "null" && !isServer(spec)) {
-    throw new UsageError("--dir is missing: the folder of the data");
+    throw new UsageError("--dir is required; set it to the folder for the engine's data");
   }
   if (spec.P.length > 0 && spec.preset !== undefined) {
-    throw new UsageError("--preset and -P both name a workload: give one of them");
+    throw new UsageError(
+      "--preset cannot be used with -P, because both select a workload; remove one of them",
+    );
   }
   for (const [flag, given, property] of [
     ["-threads", spec.threads, "threadcount"],
@@ -131,9 +143,9 @@ export function checkSpec(phase: PhaseName, spec: YcsbSpec): void {
   ] as const) {
     const isTwice = spec.p.some((text) => text.split("=")[0]!.trim() === property);
     if (given === undefined || !isTwice) continue;
-    throw new UsageError(`${flag} and -p ${property} say the same thing: give one of them`);
+    throw new UsageError(`${flag} and -p ${property} set the same property; remove one of them`);
   }
   if (spec.P.length === 0 && spec.p.length === 0 && spec.preset === undefined) {
-    throw new UsageError("no workload: give -P FILE, -p name=value or --preset NAME");
+    throw new UsageError("no workload specified; use -P FILE, -p name=value or --preset NAME");
   }
 }

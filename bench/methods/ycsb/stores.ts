@@ -25,7 +25,7 @@ import type { YcsbPlan, YcsbRun } from "./plan.ts";
 import type { PhaseName, YcsbSpec } from "./spec.ts";
 
 export interface StoreOptions {
-  /** The command by which the user calls this program, for hints. */
+  /** The command that invokes ringbench, for use in the advice of error messages. */
   readonly program: string;
   /** Connects to the running cluster that the spec names, with the caller's credentials. */
   connect(
@@ -33,7 +33,7 @@ export interface StoreOptions {
   ): Promise<{ readonly connection: Connection; readonly addresses: string[] }>;
 }
 
-/** A run whose store is open. It has the name and the durability that the store reports. */
+/** A run whose store is open. Its engine name and durability are those that the store reports. */
 export interface OpenedRun extends YcsbRun {
   readonly module: StoreModule;
   readonly target: RunTarget;
@@ -71,7 +71,7 @@ export class YcsbStores {
     const { spec, workload } = planned;
     const address =
       spec.store && (await this.#servers.addressOf(spec.store, planned.run.durability));
-    // A database that was started for the runs has no records before the first of them.
+    // A database that ringbench started has no records before its first run.
     const isLeft = phase === "run" && (!startsServer || this.#used.has(address));
     this.#used.add(address);
     const store = await this.#findStore(planned, address, isLeft);
@@ -95,7 +95,7 @@ export class YcsbStores {
       onOutput: (stream, text) => emit({ type: "output", stream, text }),
     });
     await target.open(durability);
-    // A run closes its store itself, but an error or an interrupt may come before it begins.
+    // A run closes its own store, but an error or an interrupt may occur before the run begins.
     defer(() => target.close());
     return { ...planned, module, target, run };
   }
@@ -113,7 +113,7 @@ export class YcsbStores {
     return { module: await this.#loadLocal(spec, part.durability[0]!, isLeft) };
   }
 
-  /** Every run opens the store, and would repeat the warnings about it. */
+  /** Prints each warning only once, because every run reopens the store. */
   #warnOnce(line: string): void {
     if (!this.#warnings.has(line)) this.#session.warn(line);
     this.#warnings.add(line);
@@ -123,7 +123,8 @@ export class YcsbStores {
   async #loadLocal(spec: YcsbSpec, durability: Durability, isLeft: boolean): Promise<StoreModule> {
     checkEngineFile(spec.engine!);
     const [cluster, another] = parseClusters(spec, durability);
-    if (another !== undefined) throw new UsageError("a run has one level, or one R and W");
+    if (another !== undefined)
+      throw new UsageError("ycsb accepts only one consistency level, or one pair of R and W");
     const engine = await loadMeasured(spec.engine!);
     checkClusterFolder({
       dir: spec.dir ?? ".",
@@ -149,7 +150,7 @@ export class YcsbStores {
   }
 }
 
-/** Throws ENGINE_UNSUPPORTED. */
+/** Throws ENGINE_UNSUPPORTED if the store cannot run the workload at this durability. */
 export function checkSupport(
   { name, supports }: StoreModule,
   phase: PhaseName,
@@ -160,8 +161,8 @@ export function checkSupport(
     throw new EngineError("ENGINE_UNSUPPORTED", `engine ${name}${reason}`);
   };
   if (phase === "run" && !supports.scan && workload.kinds.includes(OperationKind.scan)) {
-    const fix = "choose an engine that scans, or a workload that does not";
-    refuse(` has no scan, and ${workload.name} scans; ${fix}`);
+    const fix = "use an engine that supports scans, or a workload without them";
+    refuse(` does not support scans, which ${workload.name} requires; ${fix}`);
   }
   const limit =
     sizeLimit(supports, demandsOf({ name: workload.name }, workload))?.reason ??

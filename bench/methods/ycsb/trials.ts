@@ -25,7 +25,10 @@ interface MeasuredRuns {
   readonly failure: unknown;
 }
 
-/** Ends early at an error or an interrupt. Rejects with an error that comes before any row. */
+/**
+ * Measures the runs, and stops early on an error or an interrupt. Rejects if an error occurs before
+ * any row is produced.
+ */
 export async function measureRuns(
   plan: YcsbPlan,
   scheduler: Scheduler,
@@ -53,22 +56,22 @@ export async function measureRuns(
 function describeWork({ runs, startsServer }: YcsbPlan, index: number): EstimatedRun {
   const { run } = runs[index]!;
   if (run.isLoad) {
-    // A load inserts each record once, whatever `operationcount` is.
+    // A load inserts each record once, regardless of `operationcount`.
     return {
       ...run,
       isLoaded: true,
       workload: { ...run.workload, operations: run.workload.records },
     };
   }
-  // There is one started server for each durability, which its first run loads.
+  // One server is started for each durability level, and the first run on it loads the records.
   const isFirstOnServer =
     runs.findIndex((each) => each.run.durability === run.durability) === index;
   return { ...run, isLoaded: !(startsServer && isFirstOnServer) };
 }
 
 const REPLACED =
-  "its inserts replaced those of an earlier run: to add new records, set recordcount to the " +
-  "number of records that are there";
+  "the inserts overwrote those of an earlier run; to add new records, set recordcount to the " +
+  "number of records in the store";
 
 async function* executeRun(opened: OpenedRun, observer: RunObserver): AsyncGenerator<Row> {
   const { target, run, factors } = opened;
@@ -80,7 +83,10 @@ async function* executeRun(opened: OpenedRun, observer: RunObserver): AsyncGener
   }
 }
 
-/** Reads the first key that the run phase will insert, which only an earlier run has written. */
+/**
+ * Whether the first key that the run phase will insert already exists, which means that an earlier
+ * run wrote it.
+ */
 async function hasFirstInsert(
   { target, run, workload, resolved }: OpenedRun,
   signal: AbortSignal,
@@ -113,7 +119,7 @@ async function hasFirstInsert(
     warmupOperations: 0,
     latency: false,
     notFoundFails: true,
-    // The run itself reports a store that does not answer.
+    // An unresponsive store is reported by the run itself, not by this probe.
     keepsFailed: true,
   });
   return perOperation.some(({ returns }) => (returns.OK ?? 0) > 0);
