@@ -1,5 +1,6 @@
-// A load generator on a machine of its own: `ringbench agent`. It serves one runner at a time, and
-// takes addresses of a cluster and workloads by name from it, nothing that names a file.
+// `ringbench agent`: a load generator that runs on a separate machine. It serves one runner (the
+// process that coordinates the benchmark) at a time. It accepts cluster addresses and named
+// workloads from the runner, but never a file path.
 
 import {
   logVerbosity,
@@ -39,22 +40,22 @@ import {
   type StorePlace,
 } from "./protocol.ts";
 
-// Failures come as errors; grpc-js need not log them as well.
+// Failures are reported as errors, so grpc-js need not log them as well.
 setLogVerbosity(logVerbosity.NONE);
 
 const REPORT_NS = 1e9;
 const nowMs = fineWallClock(wallClockMs, systemClock);
 
 interface AgentOptions {
-  /** `HOST:PORT`; port 0 takes a free one. */
+  /** `HOST:PORT`; port 0 selects a free port. */
   readonly listen: string;
-  /** Required unless it listens on a loopback address. */
+  /** The agent's TLS certificate and key. Required unless it listens on a loopback address. */
   readonly identity?: Identity;
-  /** For the clusters that it asks. */
+  /** Credentials for the clusters to which the agent sends load. */
   readonly credentials: Credentials;
-  /** Whether they include certificates. */
+  /** Whether `credentials` includes TLS certificates. */
   readonly hasClusterTls?: boolean;
-  /** Told to runners, which want their own. */
+  /** The version reported to runners, which require it to match their own. */
   readonly version?: string;
 }
 
@@ -69,12 +70,12 @@ export class Agent {
     this.address = address;
   }
 
-  /** Rejects with ClusterError CLUSTER_SETTINGS for an address that cannot be had. */
+  /** Starts listening. Rejects with ClusterError CLUSTER_SETTINGS if the address cannot be used. */
   static async start(options: AgentOptions): Promise<Agent> {
     const { listen, identity } = options;
     if (identity === undefined && !isLoopback(listen)) {
-      const cure = "give --tls, with files of `ringbench certs node`, or listen on 127.0.0.1";
-      const message = `${listen} can be reached by others, and there is no TLS: ${cure}`;
+      const cure = "use --tls with the files from `ringbench certs node`, or listen on 127.0.0.1";
+      const message = `${listen} is reachable from other machines, but TLS is not enabled: ${cure}`;
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     const access = new Access(undefined, identity !== undefined);
@@ -87,7 +88,10 @@ export class Agent {
         return;
       }
       if (isTaken) {
-        call.write({ kind: "failed", message: "it works for another runner: wait for its end" });
+        call.write({
+          kind: "failed",
+          message: "busy with another runner: wait until that run has finished",
+        });
         call.end();
         return;
       }
@@ -101,8 +105,8 @@ export class Agent {
       server.bindAsync(listen, credentialsOf(identity), (error, bound) => {
         if (error === null) resolve(bound);
         else {
-          const cure = "see what listens there, or give another address";
-          reject(new ClusterError("CLUSTER_SETTINGS", `${listen} cannot be had: ${cure}`));
+          const cure = "check whether the address is already in use, or choose another address";
+          reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${listen}: ${cure}`));
         }
       });
     });
@@ -128,7 +132,7 @@ async function storeModule({ store, part }: StorePlace & Pick<AgentLoad, "part">
   return servedModule(kind.name, connected, use, { clients: connected.clients, isLoaded });
 }
 
-/** Serves one runner, until it goes. */
+/** Serves one runner until it disconnects. */
 class Service {
   readonly ended: Promise<void>;
   readonly #call: Call;
@@ -183,7 +187,10 @@ class Service {
   async #prepare(given: AgentLoad): Promise<void> {
     const checked = agentLoadSchema.safeParse(given);
     if (!checked.success) {
-      throw new ClusterError("CLUSTER_MESSAGE", `no load: ${z.prettifyError(checked.error)}`);
+      throw new ClusterError(
+        "CLUSTER_MESSAGE",
+        `invalid load description: ${z.prettifyError(checked.error)}`,
+      );
     }
     await this.#release();
     const { part } = given;
@@ -208,7 +215,7 @@ class Service {
     return remoteClusterModule(connections, keyspace, cluster, peers);
   }
 
-  /** Without TLS a token could be read on its way, so it stays on this machine. */
+  /** Without TLS a token could be intercepted, so it is then sent only to loopback addresses. */
   #credentialsFor(addresses: readonly string[]): Credentials {
     const { token, ...others } = this.#options.credentials;
     const isHere = addresses.every((each) => isLoopback(splitAddress(each).address));

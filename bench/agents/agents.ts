@@ -1,11 +1,12 @@
-// The runner's side of several agents (agent.ts), which send the load of one run together.
+// The runner's side of the agent protocol: coordinates several agents (agent.ts) that together send
+// the load of one run.
 //
-//  1. Each agent must be of this version. Its clock is compared with that of this machine: the
-//     answer with the shortest way there and back tells the difference best.
-//  2. Each gets its part of the clients, and connects to the cluster.
-//  3. All begin at the same moment, by their own clocks.
-//  4. Their figures are merged as those of threads are (merge-generators.ts). Those of
-//     an agent that is lost on the way are left out, and the run is partial.
+// 1. Each agent must have the same ringbench version as the runner. Its clock offset is estimated
+//    from the probe with the shortest round trip, which is the most accurate.
+// 2. Each agent gets its part of the clients, and connects to the cluster.
+// 3. All agents begin at the same moment, converted to their own clocks.
+// 4. Their metrics are merged like those of threads (merge-generators.ts). If an agent is lost
+//    during the run, its metrics are excluded and the run is marked as partial.
 
 import { Client, type ClientDuplexStream, credentials as grpcCredentials } from "@grpc/grpc-js";
 import { ClusterError } from "../../cluster/errors.ts";
@@ -32,7 +33,9 @@ import {
 } from "./protocol.ts";
 
 const CLOCK_TRIES = 9;
-/** Time for the message to begin to reach all agents, beside the longest way to one of them. */
+/**
+ * Time allowed for the `begin` message to reach all agents, in addition to the longest round trip.
+ */
 const BEGIN_MS = 50;
 const nowMs = fineWallClock(wallClockMs, systemClock);
 
@@ -43,7 +46,9 @@ export class Agents {
     this.#all = all;
   }
 
-  /** Rejects with ClusterError, which names an agent that is away or has another version. */
+  /**
+   * Rejects with a ClusterError that names an agent that is unreachable or has a different version.
+   */
   static async connect(addresses: readonly string[], given: Credentials = {}): Promise<Agents> {
     const all = addresses.map((address) => new AgentLink(address, given));
     try {
@@ -55,16 +60,20 @@ export class Agents {
     }
   }
 
-  /** Works as `runPhase` on what runs already, with the clients shared out over the agents. */
+  /**
+   * Like `runPhase`, but for a running cluster or database, with the clients divided among the
+   * agents.
+   */
   async run(
     options: RunOptions<MeasuredStore>,
     shared: SharedWorkload,
     place: LoadPlace,
   ): Promise<Measured> {
     const { signal, clients, operations, onProgress } = options;
-    // An error of another machine ends the run; only its text comes here.
+    // A fatal error on an agent must end the run, because only its message reaches this process.
     const parts = partsOf({ ...options, keepsFailed: false }, shared, this.#all.length);
-    // All must have answered before anything else is asked of one.
+    // Wait for every agent to respond, even after a failure, before sending any of them another
+    // request.
     const prepared = await Promise.allSettled(
       this.#all.map((each, i) => each.prepare({ part: parts[i]!, ...place })),
     );
@@ -112,7 +121,7 @@ export class Agents {
 
 type Asked = Pick<RunOptions, "clients" | "operations">;
 
-/** Throws the first error if no agent has figures. */
+/** Merges the results of the agents that finished. Throws the first error if none did. */
 function merge(
   ended: readonly PromiseSettledResult<GeneratorPart>[],
   { addresses, ...asked }: { readonly addresses: readonly string[] } & Asked,
@@ -127,7 +136,9 @@ function merge(
     asked,
   );
   const lostAgents = addresses.filter((_, i) => ended[i]!.status === "rejected");
-  const notes = lost.map(({ message }) => `${message}; its operations are left out`);
+  const notes = lost.map(
+    ({ message }) => `${message}; its operations are excluded from the results`,
+  );
   return {
     ...merged,
     generators: merged.generators!.map((each, i) => ({ agent: there[i]!.agent, ...each })),
@@ -137,7 +148,7 @@ function merge(
   };
 }
 
-/** Adds up what the agents report while they run. */
+/** Aggregates the progress that the agents report while they run. */
 class LiveFigures {
   readonly #addresses: readonly string[];
   readonly #latest = new Map<number, Progress>();
@@ -163,8 +174,8 @@ class LiveFigures {
     const [slowest] = all.toSorted(([, a], [, b]) => a.opsPerSec - b.opsPerSec);
     const [place, { opsPerSec }] = slowest!;
     const p99 = formatNanoseconds(this.#latencies.valueAtPercentile(99));
-    const lost = this.#lost.length === 0 ? "" : `, lost ${this.#lost.join(", ")}`;
-    const slow = `slowest ${this.#addresses[place]} with ${formatRate(opsPerSec)} ops/s`;
+    const lost = this.#lost.length === 0 ? "" : `, lost agents: ${this.#lost.join(", ")}`;
+    const slow = `slowest ${this.#addresses[place]} at ${formatRate(opsPerSec)} ops/s`;
     return {
       finished: sumOf("finished"),
       total: sumOf("total"),
@@ -178,10 +189,13 @@ class LiveFigures {
 
 function whyLost(details: string): string {
   if (details.includes("does not implement")) {
-    return "another server is there, perhaps a node: give the address that the agent prints";
+    return (
+      "the server at this address is not an agent, but perhaps a node: " +
+      "use the address that the agent prints"
+    );
   }
   if (!/^(No connection|Name resolution)/.test(details)) return details;
-  return "nobody answers there: start `ringbench agent`, and see whether it wants --tls";
+  return "cannot connect: start `ringbench agent` there, and check whether it requires --tls";
 }
 
 /** Callbacks for the reports of an agent while it runs. */
@@ -192,12 +206,12 @@ interface Heard {
 
 type Waiting = PromiseWithResolvers<AgentAnswer>;
 
-/** One agent, and the stream to it. */
+/** The connection to one agent. */
 class AgentLink {
   readonly address: string;
-  /** Shortest time of a message there and back. */
+  /** Shortest measured round-trip time. */
   tripMs = 0;
-  /** Difference of its clock to that of this machine. */
+  /** How far the agent's clock is ahead of this machine's clock. */
   #aheadMs = 0;
   readonly #client: Client;
   readonly #stream: ClientDuplexStream<AgentRequest, AgentAnswer>;
@@ -218,16 +232,16 @@ class AgentLink {
     this.#stream.on("error", ({ details, message }: Error & { readonly details?: string }) => {
       end(whyLost(details ?? message));
     });
-    this.#stream.on("end", () => end("it has ended the connection"));
+    this.#stream.on("end", () => end("the agent closed the connection"));
     this.#stream.on("data", (answer: AgentAnswer) => this.#hear(answer));
   }
 
-  /** Step 1. */
+  /** Checks the agent's version and measures its clock offset. */
   async meet(): Promise<void> {
     const { version } = await this.#ask({ kind: "hello", version: ringbenchVersion() }, "hello");
     if (version !== ringbenchVersion()) {
       const cure = "install the same version on all machines";
-      const what = `agent ${this.address} is ringbench ${version}, and this is`;
+      const what = `agent ${this.address} runs ringbench ${version}, but this machine runs`;
       throw new ClusterError("CLUSTER_REFUSED", `${what} ${ringbenchVersion()}: ${cure}`);
     }
     this.tripMs = Number.POSITIVE_INFINITY;
@@ -245,7 +259,7 @@ class AgentLink {
     await this.#ask({ kind: "prepare", load }, "ready");
   }
 
-  /** @param atMs by the clock of this machine */
+  /** @param atMs the start time, by this machine's clock */
   async begin(atMs: number, heard: Heard): Promise<GeneratorPart> {
     this.#heard = heard;
     const { part } = await this.#ask({ kind: "begin", atMs: atMs + this.#aheadMs }, "done");
@@ -278,7 +292,7 @@ class AgentLink {
     this.#stream.write(request);
     const answer = await this.#waiting.promise;
     if (answer.kind === expected) return answer as Extract<AgentAnswer, { kind: Kind }>;
-    const why = answer.kind === "failed" ? answer.message : `it answered ${answer.kind}`;
+    const why = answer.kind === "failed" ? answer.message : `unexpected response "${answer.kind}"`;
     throw new ClusterError("CLUSTER_UNAVAILABLE", `agent ${this.address}: ${why}`);
   }
 

@@ -1,4 +1,4 @@
-// One of several threads that send the load of a benchmark (generators.ts).
+// Entry point of a worker thread that sends part of a benchmark's load (generators.ts).
 
 import assert from "node:assert";
 import { parentPort } from "node:worker_threads";
@@ -18,7 +18,7 @@ import { PartRunner } from "./load-part.ts";
 answerToOwnName();
 
 const port = parentPort;
-assert(port !== null, "this file is the entry of a worker thread");
+assert(port !== null, "this file must be run as a worker thread");
 const answer = (it: GeneratorAnswer): void => port.postMessage(it);
 
 port.on("message", async (task: GeneratorTask | "release" | "end") => {

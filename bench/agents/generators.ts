@@ -1,11 +1,12 @@
-// Sends the load of one benchmark from several threads, each of which uses the engine by itself.
+// Sends the load of one benchmark from several threads, each of which accesses the engine directly.
 //
-//  1. The clients of the run are shared out over the threads, in order. This thread, which opened
-//     the engine, is the first.
-//  2. The others attach to the engine, make their part of the workload anew, and wait at a gate.
-//  3. When all are there, the gate opens, and all run their part, each with a clock and a recorder
-//     of its own.
-//  4. Their figures are merged: nothing is estimated, as histograms are added up by their buckets.
+// 1. The clients of the run are divided among the threads, in order. This thread, which opened the
+//    engine, is the first.
+// 2. The other threads attach to the engine, rebuild their part of the workload, and wait at a
+//    barrier.
+// 3. When all threads are ready, the barrier opens, and each runs its part with its own clock and
+//    recorder.
+// 4. Their metrics are merged exactly, by adding the histograms bucket by bucket.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -22,7 +23,7 @@ import { hasOwnParts, type Measured, type SharedWorkload } from "../measure/shar
 import { type LoadPart, PartRunner, partsOf } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
 
-/** The part of a run that one thread has. */
+/** One thread's part of a run. */
 export interface GeneratorTask {
   readonly part: LoadPart;
   /** Name or path of the engine's module. */
@@ -31,23 +32,26 @@ export interface GeneratorTask {
   readonly control: RunControl;
 }
 
-/** How the threads of a run keep together. */
+/** Shared memory through which the threads of a run synchronise. */
 export interface RunControl {
-  /** `Place.gate` is 1 when all may begin. */
+  /** Barriers, the warm-up counter and the stop flag, indexed by `Slot`. */
   readonly words: Int32Array<SharedArrayBuffer>;
-  /** Finished operations of each generator, for the progress of all. */
+  /** Number of operations that each generator has finished, for the combined progress report. */
   readonly finished: Float64Array<SharedArrayBuffer>;
-  /** Operations that no client has taken yet. Absent where each client has its own. */
+  /**
+   * Number of operations that no client has claimed yet. Absent if each client has a fixed quota.
+   */
   readonly left?: BigInt64Array<SharedArrayBuffer>;
-  /** Operations that a client takes at a time. */
+  /** Number of operations that a client claims at a time. */
   readonly taken: number;
 }
 
 const TAKEN_MAX = 256;
 
 /**
- * Shares the operations as clients come to them, so that the run does not end with a slow thread
- * that works alone. Some workloads need a fixed part for each client.
+ * Creates the shared state of a run. Clients claim operations on demand, so that the run does not
+ * end with one slow thread working alone. Workloads that need a fixed quota per client are the
+ * exception.
  */
 function controlOf({ operations, clients }: RunOptions, shared: SharedWorkload, cores: number) {
   const words = new Int32Array(new SharedArrayBuffer(16));
@@ -59,7 +63,7 @@ function controlOf({ operations, clients }: RunOptions, shared: SharedWorkload, 
   return { words, finished, taken, left };
 }
 
-/** For `RunOptions.take`. */
+/** Returns the `take` option of RunOptions, which claims operations from the shared counter. */
 export function takerOf({ left, taken }: RunControl): { readonly take?: () => number } {
   if (left === undefined) return {};
   const asked = BigInt(taken);
@@ -77,12 +81,12 @@ async function pass(words: Int32Array, place: number): Promise<void> {
   await Atomics.waitAsync(words, place, 0).value;
 }
 
-/** Resolves when all threads are there. */
+/** Resolves when all threads are ready to begin. */
 export function untilAllBegin({ words }: RunControl): Promise<void> {
   return pass(words, Place.gate);
 }
 
-/** Call it after the warm-up. Resolves when all threads have done so. */
+/** Call after the warm-up. Resolves when all threads have finished their warm-up. */
 export async function untilAllAreWarm({ words, finished }: RunControl): Promise<void> {
   if (Atomics.add(words, Place.warm, 1) + 1 === finished.length) open(words, Place.measure);
   else await pass(words, Place.measure);
@@ -92,7 +96,7 @@ export function isStopped({ words }: RunControl): boolean {
   return Atomics.load(words, Place.stop) === 1;
 }
 
-/** Lets every thread end soon, wherever it is. */
+/** Sets the stop flag and opens all barriers, so that every thread finishes soon. */
 function stopAll({ words }: RunControl): void {
   for (const place of [Place.stop, Place.gate, Place.measure]) open(words, place);
 }
@@ -107,17 +111,17 @@ const CODE = new URL(
   import.meta.url,
 );
 
-/** Threads beside this one. They keep what V8 has compiled for them, from engine to engine. */
+/** The worker threads. They are reused across engines, so that they keep V8's compiled code. */
 export class GeneratorThreads {
   readonly #threads: Thread[] = [];
 
-  /** The thread with this index, which starts if there is none. */
+  /** Returns the thread with this index, starting it if necessary. */
   at(index: number): Worker {
     this.#threads[index] ??= newThread();
     return this.#threads[index].worker;
   }
 
-  /** Resolves when all have let go of their engine. */
+  /** Resolves when all threads have detached from their engine. */
   async release(): Promise<void> {
     await Promise.all(
       this.#threads.map(async ({ worker, gone }) => {
@@ -127,14 +131,14 @@ export class GeneratorThreads {
     );
   }
 
-  /** Resolves when all have let go of their engine, and have ended. */
+  /** Resolves when all threads have detached from their engine and exited. */
   async end(): Promise<void> {
     for (const { worker } of this.#threads) worker.postMessage("end");
     await Promise.all(this.#threads.splice(0).map(({ gone }) => gone));
   }
 }
 
-/** Sends the load of one engine. */
+/** Sends the load for one engine from several threads. */
 export class Generators {
   readonly #cores: number;
   readonly #engine: string;
@@ -143,8 +147,8 @@ export class Generators {
   readonly #runner = new PartRunner();
 
   /**
-   * @param cores number of threads with this one
-   * @param threads those that stay when this ends; the default is new ones
+   * @param cores number of threads, including this one
+   * @param threads existing threads to use, which outlive this object; the default is new threads
    */
   constructor(cores: number, engine: string, threads?: GeneratorThreads) {
     this.#cores = cores;
@@ -153,7 +157,7 @@ export class Generators {
     this.#threads = threads ?? new GeneratorThreads();
   }
 
-  /** Works as `runPhase`, but makes the workload from its description. */
+  /** Like `runPhase`, but each thread builds the workload from its description. */
   async run(options: RunOptions, shared: SharedWorkload): Promise<Measured> {
     const { engine, clock, timer, signal, watch } = options;
     const handle = engine.share!();
@@ -162,7 +166,7 @@ export class Generators {
     const threads = others.map((part, i) => {
       return this.#start(i, { part, engine: this.#engine, handle, control });
     });
-    // One that fails ends the others.
+    // If one thread fails, stop all the others.
     const results = Promise.all(threads.map(({ result }) => result));
     const stop = () => stopAll(control);
     results.catch(stop);
@@ -202,7 +206,7 @@ export class Generators {
     const ready = Promise.withResolvers<void>();
     const result = Promise.withResolvers<GeneratorPart>();
     const end = (error: Error) => result.reject(error);
-    const onExit = () => end(new Error("a load generator has ended before its time"));
+    const onExit = () => end(new Error("a load generator thread exited unexpectedly"));
     const hear = (answer: GeneratorAnswer) => {
       if (answer.kind === "ready") ready.resolve();
       else if (answer.kind === "done") result.resolve(answer.result);
@@ -216,7 +220,7 @@ export class Generators {
     return { ready: ready.promise, result: done };
   }
 
-  /** Resolves when all threads have let go of the engine. */
+  /** Resolves when all threads have detached from the engine. */
   close(): Promise<void> {
     return this.#ownsThreads ? this.#threads.end() : this.#threads.release();
   }
@@ -224,6 +228,7 @@ export class Generators {
 
 interface Thread {
   readonly worker: Worker;
+  /** Resolves when the thread has exited. */
   readonly gone: Promise<unknown>;
 }
 
@@ -237,7 +242,10 @@ function newThread(): Thread {
   return { worker, gone };
 }
 
-/** The progress of all generators, of which all but the first tell only how far they are. */
+/**
+ * Extrapolates the combined progress from this thread's. The other threads report only how many
+ * operations they have finished.
+ */
 function wholeOf(own: Progress, finished: Float64Array): Progress {
   const all = finished.reduce((sum, each) => sum + each, 0);
   const share = own.finished === 0 ? 1 : all / own.finished;
@@ -250,12 +258,12 @@ function wholeOf(own: Progress, finished: Float64Array): Progress {
   };
 }
 
-/** The refusal of an engine that cannot be used from several threads. */
+/** Creates the error for an engine that cannot be used from several threads. */
 export function cannotShare(engine: string): EngineError {
-  const why = "one thread at a time can use it";
+  const why = "only one thread at a time can use it";
   return new EngineError(
     "ENGINE_UNSUPPORTED",
-    `engine ${engine}: ${why}; leave out --cores, or it`,
+    `engine ${engine}: ${why}; remove --cores, or choose another engine`,
   );
 }
 

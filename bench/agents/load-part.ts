@@ -1,4 +1,5 @@
-// Divides the load of a run into parts, each of which a load generator makes from plain data.
+// Divides the load of a run into parts. Each part is plain data, from which one load generator
+// builds its workload.
 
 import { systemClock } from "../../engines/storage/machine.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
@@ -14,7 +15,7 @@ import type { GeneratorPart } from "./merge-generators.ts";
 export interface LoadPart {
   readonly workload: SharedWorkload;
   readonly lane: Lane;
-  /** Its logical clients among those of the whole run. */
+  /** This part's range of logical clients, and the total number in the run. */
   readonly clients: { readonly first: number; readonly count: number; readonly all: number };
   readonly phase: Pick<
     RunOptions,
@@ -23,7 +24,7 @@ export interface LoadPart {
   >;
 }
 
-/** Shares clients out over `count` generators, in order, and operations over the clients. */
+/** Divides the clients among `count` generators, in order, and the operations among the clients. */
 export function partsOf(
   options: RunOptions<MeasuredStore>,
   workload: SharedWorkload,
@@ -72,11 +73,14 @@ type Surroundings = Pick<RunOptions<MeasuredStore>, "engine"> &
     >
   >;
 
-/** Runs parts on this thread. Clients go on from run to run of the same workload. */
+/**
+ * Runs load parts on this thread. Clients continue their sequences across runs of the same
+ * workload.
+ */
 export class PartRunner {
   readonly #running = new Map<string, { workload: Workload; runClients: WorkloadClient[] }>();
 
-  /** Makes the workload and its clients, which may take some time. */
+  /** Builds the workload and its clients, which may take some time. */
   prepare({ workload: shared, lane, clients }: LoadPart) {
     const key = JSON.stringify(shared);
     const known = this.#running.get(key);

@@ -1,4 +1,4 @@
-// Agents as processes of this machine, for a cluster that gets its load from several cores.
+// Runs agents as local processes, to send load to a cluster from several cores.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -16,9 +16,10 @@ const COMMAND = fileURLToPath(
 );
 
 /**
- * Starts the agents and connects to them; `close` ends them.
+ * Starts the agents and connects to them; `close` stops them.
  *
- * @param tls files of their certificate for the cluster, as `--tls` takes them
+ * @param tls the certificate files with which the agents connect to the cluster, in the format of
+ *        `--tls`
  */
 export async function startLocalAgents(
   count: number,

@@ -1,4 +1,5 @@
-// Adds up what several generators measured at the same time: they are one run with all clients.
+// Merges the measurements of several concurrent load generators into one run with all their
+// clients.
 
 import { succeededOf } from "../../reports/analysis/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
@@ -11,21 +12,26 @@ import type { Measured } from "../measure/shared-workload.ts";
 
 export interface GeneratorPart {
   readonly outcome: Omit<RunOutcome, "latencies">;
-  /** Latencies over all operations, encoded. */
+  /** The encoded overall latencies. */
   readonly latencies: string | undefined;
-  /** Part of the time in which the thread had work, 0 to 1. */
+  /** Fraction of the time in which the thread was busy, 0 to 1. */
   readonly busy: number;
-  /** Whether other processes do the work of the store. */
+  /** Whether the store runs in other processes. */
   readonly isElsewhere: boolean;
 }
 
-/** A thread that always has work, and does most of it outside of the store, limits the figure. */
+/**
+ * A generator is the bottleneck if it is almost always busy and spends most of that time outside
+ * the store.
+ */
 const BUSY_MIN = 0.95;
 const STORE_SHARE_MIN = 0.5;
 
 /**
- * @param parts those of all generators, the first with the figures of the engine
- * @param asked of all together
+ * Merges the results of all generators. The second argument holds the requested totals for the
+ * entire run.
+ *
+ * @param parts the result of each generator; the first includes the engine's statistics
  */
 export function mergeGenerators(
   parts: readonly GeneratorPart[],
@@ -45,7 +51,7 @@ export function mergeGenerators(
   });
   return {
     ...first,
-    // The measurement begins at the same time for all, and ends with the last one.
+    // All generators begin measuring at the same time, and the run ends when the last one finishes.
     elapsedNs: Math.max(...outcomes.map(({ elapsedNs }) => elapsedNs)),
     operations: done,
     errors: sum(outcomes.map(({ errors }) => errors)),
@@ -79,7 +85,7 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
   const [first] = open;
   if (first === undefined) return { ...loops[0]!, clients };
   const toPerSec = sum(open.map(({ change }) => change?.toPerSec ?? 0));
-  // The figures are as good as the worst generator.
+  // The result is only as trustworthy as its worst generator, so report that generator's lateness.
   const [worst] = open.toSorted(
     (a, b) =>
       Number(b.invalid) - Number(a.invalid) || (b.latenessNs?.p99 ?? 0) - (a.latenessNs?.p99 ?? 0),
@@ -102,7 +108,10 @@ function generatorOf({ outcome, busy, isElsewhere }: GeneratorPart) {
   return { opsPerSec, busy, isBottleneck };
 }
 
-/** Merges intervals of about the same time. The warm-up and the measurement are apart. */
+/**
+ * Merges intervals that cover about the same time. Warm-up and measured intervals are merged
+ * separately.
+ */
 function mergeIntervals(all: readonly (readonly IntervalPart[])[]): Interval[] {
   return [true, false].flatMap((isWarmup) => {
     const parts = all.map((intervals) => intervals.filter(({ warmup }) => warmup === isWarmup));
@@ -178,7 +187,7 @@ function mergeOperation(results: readonly OperationResult[]): OperationResult {
   };
 }
 
-/** Service times of several results together. */
+/** Merges the service time histograms of several results. */
 function histogramOf(results: readonly OperationResult[]): Histogram {
   return mergeHistograms(results.map(({ serviceHistogram }) => serviceHistogram));
 }

@@ -3,7 +3,8 @@
 //  runner   hello   clock ...   prepare          begin          measure         (stop)
 //  agent    hello   clock ...            ready           warm           progress ...    done
 //
-// After `done` the runner may prepare the next load on the same stream. `failed` answers anything.
+// After `done` the runner may prepare the next load on the same stream. The agent may respond to
+// any request with `failed`.
 
 import { z } from "zod";
 import type { Progress } from "../measure/progress.ts";
@@ -18,16 +19,16 @@ export interface ClusterPlace {
   readonly cluster: MeasuredCluster;
 }
 
-/** A store that people run, whose records are there. */
+/** An external database that already holds the records. */
 export interface StorePlace {
   readonly store: Pick<StoreUse, "space" | "read" | "write" | "scans"> & {
     readonly address: string;
-    /** Whether the runner has loaded the records, so that the store is known to take writes. */
+    /** Whether the runner has loaded the records, which proves that the store accepts writes. */
     readonly isLoaded?: boolean;
   };
 }
 
-/** The cluster or store that gets the load. */
+/** The cluster or database that receives the load. */
 export type LoadPlace = ClusterPlace | StorePlace;
 
 /** The load of one agent. */
@@ -37,7 +38,7 @@ export type AgentRequest =
   | { readonly kind: "hello"; readonly version: string }
   | { readonly kind: "clock" }
   | { readonly kind: "prepare"; readonly load: AgentLoad }
-  /** The time is that of the agent's own clock. */
+  /** `atMs` is a time on the agent's own clock. */
   | { readonly kind: "begin"; readonly atMs: number }
   /** All agents have warmed up. */
   | { readonly kind: "measure" }
@@ -77,12 +78,17 @@ const consistency = z.object({
 });
 
 /**
- * Describes the loads that an agent accepts. A workload is named, and has sizes and properties; it
- * has no path that the agent would open.
+ * The schema of the loads that an agent accepts. A workload consists of a name, sizes and
+ * properties, and never contains a path that the agent would open.
  */
 const partSchema = z.strictObject({
   workload: z.strictObject({
-    name: z.string().refine((name) => name !== "trace", "a trace is a file of the runner"),
+    name: z
+      .string()
+      .refine(
+        (name) => name !== "trace",
+        "agents cannot replay a trace, because the file is on the runner's machine",
+      ),
     options: z.strictObject({
       records: count,
       operations: count,
@@ -93,7 +99,10 @@ const partSchema = z.strictObject({
       compressionRatio: z.number().min(0).max(1).optional(),
       properties: z
         .record(z.string(), z.string())
-        .refine((all) => !("fieldlengthhistogram" in all), "a histogram is a file of the runner")
+        .refine(
+          (all) => !("fieldlengthhistogram" in all),
+          "agents do not support fieldlengthhistogram, because the file is on the runner's machine",
+        )
         .optional(),
     }),
   }),
@@ -134,7 +143,7 @@ const storeLoad = z.strictObject({
     read: z.string(),
     write: z.string(),
     scans: z.boolean(),
-    // Without a module of the user's own.
+    // "#" is rejected, because it would name a custom store module to load.
     address: z.string().regex(/^[a-z][a-z\d+-]*:\/\/[^\s#]+$/),
     isLoaded: z.boolean().optional(),
   }),

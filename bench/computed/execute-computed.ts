@@ -1,4 +1,5 @@
-// Carries out a run of target `computed`, whose row has figures by name instead of measured ones.
+// Executes a run on target `computed`. Its result row holds named, calculated values (the stored
+// field `figures`) instead of measurements.
 
 import { measureDetection } from "../../cluster/simulation/membership/detection.ts";
 import type { Row } from "../../reports/model/result.ts";
@@ -11,7 +12,7 @@ import { WarsSamples } from "../staleness/wars-samples.ts";
 import { emptyRow } from "../targets/empty-row.ts";
 import { computePlacement } from "./placement.ts";
 
-/** Gives the share of stale reads with an error of a tenth of a percentage point. */
+/** Enough samples to estimate the fraction of stale reads to a tenth of a percentage point. */
 const SAMPLES = 250_000;
 
 export async function executeComputed(

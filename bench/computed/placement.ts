@@ -1,10 +1,10 @@
-// How evenly a ring spreads keys over equal nodes, each of which is in a rack of its own. The two
-// figures are those of the papers:
+// Computes how evenly a ring distributes keys over identical nodes, each in its own rack. The two
+// metrics come from these papers:
 //
-//   spread       Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014,
-//                Figure 2: standard deviation of the owned shares / their mean
-//   efficiency   DeCandia et al., "Dynamo", SOSP 2007, Figure 8: mean load / load of the busiest
-//                node
+// - spread: the standard deviation of the nodes' shares of the ring, divided by their mean (Lamping
+//   and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014, Figure 2).
+// - efficiency: the mean load divided by the load of the busiest node (DeCandia et al., "Dynamo",
+//   SOSP 2007, Figure 8).
 
 import { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../cluster/ring/plan.ts";
@@ -20,9 +20,9 @@ const CENTRE = "dc1";
 type Evenness = Readonly<Record<"spread" | "efficiency", number>>;
 
 /**
- * Returns the means over all rings.
+ * Returns the mean of each metric over `settings.rings` randomly generated rings.
  *
- * @param strategy the default is that of the settings
+ * @param strategy overrides the strategy named in the settings
  */
 export function computePlacement(
   settings: PlacementSettings,
@@ -49,7 +49,9 @@ function strategyOf({ strategy, nodes, tokens }: PlacementSettings): RingStrateg
   return fixedPartitions(2 ** Math.ceil(Math.log2(nodes * tokens)));
 }
 
-/** Every token is drawn at random, whatever the others are. No cluster is planned so. */
+/**
+ * A baseline strategy that draws every token independently at random. Real clusters never use it.
+ */
 function plainRandom(tokensPerNode: number): RingStrategy {
   return {
     name: "random-tokens",

@@ -1,9 +1,10 @@
-// Observes a rival's process from outside: its CPU time and memory, and when its lines arrive.
+// Monitors an external benchmark program, such as db_bench: its CPU time and memory, and when its
+// output lines arrive.
 //
 // A program reports how long a benchmark took, but not when it began, and db_bench flushes its
 // output only after a report. So the process is sampled all the time, and a benchmark is taken to
 // cover the reported time before the arrival of its line. If the program times the wait for its
-// compactions, the costs include that wait, as those of an engine do.
+// compactions, the costs include that wait, as they do for ringbench's engines.
 
 import { type Clock, rawClock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
@@ -16,13 +17,18 @@ import { systemTimer, type Timer } from "../measure/timer.ts";
 const SAMPLE_EVERY_NS = 2e7;
 /** A line may be read this much later than it was written. */
 const LINE_DELAY_NS = 5e8;
-/** A program may spend this share of a benchmark's time outside of what it measures. */
+/** A program may do untimed work for up to this fraction of a benchmark's reported time. */
 const UNTIMED_SHARE = 0.1;
 
-const BUFFERED_NOTE = "no CPU time or memory: the program must flush its output after each line";
-/** In less time, the ticks and the gaps between samples are more than a tenth of the CPU time. */
+const BUFFERED_NOTE =
+  "CPU time and memory are unavailable: the program must flush its output after each line";
+/**
+ * For shorter benchmarks, the tick size and the gaps between samples exceed a tenth of the CPU
+ * time.
+ */
 const COARSE_NS = 2e8;
-const COARSE_NOTE = "its CPU time is a rough estimate: the benchmark is too short for the samples";
+const COARSE_NOTE =
+  "the CPU time is a rough estimate: the benchmark is too short for the sampling interval";
 
 interface Sample extends ProcessUsage {
   readonly atNs: number;
@@ -40,13 +46,13 @@ export class ProgramMonitor {
   readonly #system: MonitorSystem;
   #pid = 0;
   #cancel = () => {};
-  /** The first sample only gives the CPU time from which the current benchmark counts. */
+  /** The first sample is only the baseline for the CPU time of the current benchmark. */
   #samples: Sample[] = [];
   #beginNs: number | undefined;
   #endNs = 0;
   #waitEndNs = 0;
   #previousEndNs = Number.NEGATIVE_INFINITY;
-  /** Whether benchmarks seemed to overlap, which shows that their lines were held back. */
+  /** Whether benchmarks appeared to overlap, which shows that the program buffers its output. */
   #isBuffered = false;
 
   constructor(system: MonitorSystem = REAL) {
@@ -76,9 +82,11 @@ export class ProgramMonitor {
   }
 
   /**
-   * Returns a function that adds the costs and the check of the time to the benchmark's row.
+   * Returns a function that adds the costs to the benchmark's row, and marks the row invalid if the
+   * reported time is much shorter than the observed time.
    *
-   * @param hasSetup whether untimed work may lie between its announcement and its start
+   * @param hasSetup whether the program may do untimed work between announcing and starting the
+   *        benchmark
    */
   finishBenchmark(reportedNs: number, hasSetup: boolean): (row: Row) => Row {
     const startNs = this.#endNs - reportedNs;
@@ -105,7 +113,7 @@ export class ProgramMonitor {
     });
   }
 
-  /** Returns the time of the sample. */
+  /** Takes a sample and returns its time. */
   #sample(): number {
     const atNs = this.#system.clock.now();
     const usage = this.#system.readUsage(this.#pid);
@@ -114,11 +122,13 @@ export class ProgramMonitor {
   }
 }
 
-/** Returns undefined if the process was not seen in or shortly before that time. */
+/**
+ * Returns the costs of a time range, or undefined if there is no sample in or shortly before it.
+ */
 function sumCosts(samples: readonly Sample[], fromNs: number, toNs: number): Row["costs"] {
   const earlier = samples.filter(({ atNs }) => atNs <= toNs);
   const last = earlier.at(-1);
-  // The sample at the line of the last benchmark is missing if the program has exited by then.
+  // The last benchmark has no final sample if the program exited before its output line was read.
   const isSeen = last !== undefined && last.atNs >= fromNs - 2 * SAMPLE_EVERY_NS;
   if (!isSeen || last.anonymousBytes === 0) return undefined;
   const costs = {

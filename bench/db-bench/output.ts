@@ -9,11 +9,13 @@ export interface NativeReport {
   readonly operations: number;
   /** Additional text of the report, such as "62 of 100 found". */
   readonly message: string;
-  /** Bytes of keys and values that were returned, or written; undefined if it does not tell. */
+  /**
+   * Bytes of keys and values that were read or written; undefined if db_bench does not report them.
+   */
   readonly bytes: number | undefined;
   /** Gets that found a key, and all gets; for mixgraph and random reads only. */
   readonly found: { readonly hits: number; readonly reads: number } | undefined;
-  /** The time that it then waited for compactions, if it tells. */
+  /** Time spent waiting for compactions after the benchmark, if reported. */
   settlingSeconds?: number;
   readonly histograms: NativeHistogram[];
   readonly stats: NativeStats;
@@ -23,7 +25,7 @@ export interface NativeHistogram {
   /** Operation of the histogram: read, write, seek, delete or op. */
   readonly what: string;
   count: number;
-  /** Microseconds, as `min` and `max`. */
+  /** In microseconds, like `min` and `max`. */
   average: number;
   min: number;
   max: number;
@@ -37,7 +39,7 @@ interface NativeBucket {
   readonly count: number;
 }
 
-/** Statistics since the previous ones, or since the store was opened. */
+/** Statistics since the previous report, or since the store was opened. */
 interface NativeStats {
   /** Has a resolution of a hundredth of a GB. */
   compactionWrittenBytes?: number;
@@ -48,10 +50,10 @@ interface NativeStats {
 
 const THROUGHPUT =
   /^(\w+) +: +[\d.]+ micros\/op (\d+) ops\/sec ([\d.]+) seconds (\d+) operations;(.*)$/;
-/** db_bench prints this for a benchmark that it leaves out (`Benchmark::Run`). */
+/** db_bench prints this for a benchmark that it skips (`Benchmark::Run`). */
 const SKIPPED = /^\w+ +: skipped \((.*)\)$/;
 const MEGABYTES = /^ *([\d.]+) MB\/s/;
-/** Lines that look like settings of db_bench, but are of the machine or said elsewhere. */
+/** Header lines that look like settings, but describe the machine or are reported elsewhere. */
 const NOT_SETTINGS: ReadonlySet<string> = new Set(["RocksDB", "Date", "CPU", "CPUCache"]);
 const SETTING = /^([A-Z][\w ]*): +(\S.*)$/;
 const BUCKET = /^[[(] *(\d+), *(\d+) \] +(\d+)(?: |$)/;
@@ -63,7 +65,7 @@ const UNITS: Readonly<Record<string, number>> = {
   TB: 2 ** 40,
 };
 
-/** Events of the output besides the end of a benchmark, each reported as its line is read. */
+/** Callbacks for events other than the end of a benchmark. Each is called as its line is read. */
 export interface OutputListener {
   /** The program has announced a benchmark with `DB path`. */
   onBegin?(): void;
@@ -76,13 +78,14 @@ export interface OutputListener {
  * Parses standard output line by line: settings up to a line of dashes, then for each benchmark a
  * line of throughput, histograms, and the requested statistics.
  *
- * I1. A benchmark ends with the last line of its statistics ("Interval stall") or, as only RocksDB
- *     prints them, with the first line of the next one ("DB path"), or the end of the output.
+ * A benchmark ends at the last line of its statistics ("Interval stall"). Only RocksDB prints
+ *     those, so otherwise it ends at the first line of the next benchmark ("DB path") or at the end
+ *     of the output.
  */
 export class DbBenchOutput {
   /** Warnings that precede the first benchmark. */
   readonly warnings: string[] = [];
-  /** Names and values, as `Keys: 16 bytes each`. */
+  /** The settings in the header, such as `Keys: 16 bytes each`. */
   readonly settings: string[] = [];
   readonly #onReport: (report: NativeReport) => void;
   readonly #listener: OutputListener;
@@ -135,7 +138,10 @@ export class DbBenchOutput {
   }
 }
 
-/** With more operations per second than this, they say more of the time than its three decimals. */
+/**
+ * Above this rate, operations / rate is more precise than the printed time, which has three
+ * decimals.
+ */
 const FINE_RATE_MIN = 10_000;
 
 function reportOf([, name, rate, time, count, rest]: RegExpExecArray): NativeReport {
@@ -210,9 +216,9 @@ function bytesOf(number: string, unit: string): number {
 const NS = 1000;
 
 /**
- * Latencies over one or several histograms; undefined when they are empty.
+ * Summarises one or several histograms. Returns undefined if they are empty.
  *
- * db_bench measures whole microseconds and prints buckets, each 1.5 times as wide as the one
+ * db_bench measures integer microseconds and prints buckets, each 1.5 times as wide as the one
  * before. Percentiles are interpolated within their bucket as db_bench does
  * (HistogramStat::Percentile of RocksDB), so they equal those that it prints, and also give p95,
  * which it does not.
@@ -277,7 +283,9 @@ export class DbBenchTicks {
     this.#rates = new Array<number>(threads).fill(0);
   }
 
-  /** Progress after this line, if it contains any. Lines of a concurrent writer are ignored. */
+  /**
+   * Returns the progress if the line is a progress line. Lines of a concurrent writer are ignored.
+   */
   line(text: string): Progress | undefined {
     const tick = TICK.exec(text);
     if (tick === null) return undefined;
@@ -295,7 +303,10 @@ export class DbBenchTicks {
     };
   }
 
-  /** Intervals of the row; empty with several threads, since their lines cover different times. */
+  /**
+   * Returns the intervals for the result row; empty with several threads, whose lines cover
+   * different times.
+   */
   intervals(operations: number, seconds: number): Interval[] {
     if (this.#threads > 1) return [];
     const last = this.#intervals.at(-1);

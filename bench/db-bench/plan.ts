@@ -1,13 +1,16 @@
-// Plans the calls of RocksDB's own db_bench, so that it runs the same benchmarks as our suite.
+// Plans the invocations of RocksDB's own db_bench, so that it runs the same benchmarks as our
+// suite.
 //
-// Steps, for each benchmark in the given order, on one folder:
-//  1. If it needs a filled store and there is none, an untimed fill of every key precedes it.
-//  2. A benchmark shares the process of the previous one if its flags are the same, since flags
-//     apply to a whole process. A fill needs a new process if the previous one uses an existing
-//     store, because db_bench would then not empty it.
-//  3. Every other process uses the data that the previous one left. It has another seed: with the
-//     same one `readrandom` would draw just the keys that `fillrandom` wrote, and find all.
-//  4. After writes it waits for the end of their compactions, as our engines do.
+// The benchmarks run in the given order, on one directory:
+// 1. If a benchmark needs a filled store and there is none, an untimed fill of every key precedes
+//    it.
+// 2. Flags apply to an entire process, so a benchmark shares the previous benchmark's process only
+//    if their flags are the same. A fill needs a new process if the previous process uses an
+//    existing store, because db_bench would then not empty it.
+// 3. Any other new process reuses the data of the previous one, with a different seed. With the
+//    same seed, `readrandom` would draw exactly the keys that `fillrandom` wrote, and find all of
+//    them.
+// 4. After writes, db_bench waits for the resulting compactions to finish, as our engines do.
 
 import { DEFAULT_COMPRESSION_RATIO } from "../../workloads/buffers.ts";
 import { type DbBenchmark, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
@@ -24,20 +27,23 @@ import type { SuiteSettings } from "../run/suite.ts";
 /** Size of keys in bytes, as in our suite. */
 export const NATIVE_KEY_BYTES = 16;
 
-/** db_bench adds a small number for each benchmark and thread of a process. */
+/**
+ * Distance between the seeds of processes. db_bench adds a small offset to the seed for each
+ * benchmark and thread.
+ */
 const SEED_STEP = 1_000_003;
 
 export interface PlannedBenchmark {
   /** The benchmark in our suite; undefined for an untimed fill. */
   readonly benchmark: DbBenchmark | undefined;
-  /** db_bench's name. */
+  /** The benchmark's name in db_bench. */
   readonly nativeName: string;
   readonly threads: number;
-  /** Whether it is followed by a wait for the end of its compactions. */
+  /** Whether the benchmark is followed by a wait for its compactions to finish. */
   readonly settles: boolean;
 }
 
-/** One call of db_bench. */
+/** One invocation of db_bench. */
 export interface PlannedProcess {
   readonly flags: readonly string[];
   readonly benchmarks: readonly PlannedBenchmark[];
@@ -96,18 +102,22 @@ export function planDbBench(
 
 const NATIVE_NAMES: Readonly<Record<string, string>> = { readafterwrites: "readrandom" };
 
-/** Each benchmark is followed by the statistics since the previous ones. */
+/**
+ * Returns the entries of `--benchmarks` for one benchmark. The final `stats` prints the statistics
+ * since the previous `stats`.
+ */
 function nativeNames({ nativeName, settles }: PlannedBenchmark): string[] {
   return settles ? [nativeName, "waitforcompaction", "stats"] : [nativeName, "stats"];
 }
 
-/** Whether compactions may run after it. */
+/** Whether compactions may still be pending after the benchmark. */
 function leavesWork({ kind, order, unsettled, writerBeside }: DbBenchmark): boolean {
   const isReading = kind === OperationKind.read || kind === OperationKind.scan;
   return !isReading || order === "mixgraph" || unsettled || writerBeside;
 }
 
 interface Draft {
+  /** The flags that are specific to these benchmarks, as opposed to the common flags. */
   readonly own: readonly string[];
   readonly usesExisting: boolean;
   readonly benchmarks: PlannedBenchmark[];
@@ -130,7 +140,7 @@ function commonFlags(settings: PlanSettings, dir: string, cacheBytes: number): s
     `--histogram=${settings.latency === false ? 0 : 1}`,
     "--stats_interval_seconds=1",
     "--stats_dump_period_sec=0",
-    // A seek reads the record that it finds, as ours does, and not only its key.
+    // Make a seek read the record that it finds, not only its key, as our suite does.
     "--seek_nexts=1",
     ...(settings.benchmarks.includes("mixgraph") ? mixgraphFlags() : []),
   ];
@@ -158,14 +168,15 @@ function mixgraphFlags(): string[] {
   ];
 }
 
-/** Flags that differ between benchmarks. db_bench counts operations per thread. */
+/** Returns the flags that differ between benchmarks. db_bench counts operations per thread. */
 function ownFlags(benchmark: DbBenchmark, settings: PlanSettings, threads: number): string[] {
   const { divisor, synced } = benchmark;
   const wanted = settings.workload.operations / divisor;
   const each = Math.max(1, Math.ceil(Math.floor(Math.max(1, wanted)) / threads));
-  // db_bench divides the number of keys by `divisor`, which must not give 0.
+  // db_bench divides the number of keys by `divisor`, and the result must not be 0.
   const flags = [`--num=${Math.max(divisor, settings.workload.records)}`, `--threads=${threads}`];
-  // `compact` ignores these, but with them it shares the process of its neighbours, as in engines.
+  // `compact` ignores these flags, but passing them lets it share a process with adjacent
+  // benchmarks, as it does with our engines.
   flags.push(`--reads=${each}`, `--writes=${each}`, `--deletes=${each}`);
   if (!synced && settings.durability === "memory") flags.push("--disable_wal=1");
   if (settings.durability === "sync" || settings.durability === "group") flags.push("--sync=1");

@@ -1,4 +1,5 @@
-// Programs that take db_bench's flags: db_bench itself, and rivals that the user names.
+// Finds and runs programs that accept db_bench's flags: db_bench itself, and the programs that the
+// user passes with --rival.
 
 import { spawn, spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
@@ -6,27 +7,27 @@ import { childEnvironment } from "../system/child-environment.ts";
 import { killAtEnd } from "../system/reaper.ts";
 
 export interface Program {
-  /** The name that the program prints of itself. */
+  /** The name that the program reports for itself. */
   readonly name: string;
   readonly version: string;
-  /** Words that start it, before its flags. */
+  /** The executable and its leading arguments, to which the flags are appended. */
   readonly words: readonly string[];
-  /** Remarks on all its rows. */
+  /** Notes to add to each of the program's result rows. */
   readonly notes: readonly string[];
 }
 
 const DB_BENCH = "db_bench";
 
-/** The db_bench on the PATH; undefined when there is none, or it does not run. */
+/** Returns the db_bench on the PATH, or undefined if it is missing or cannot be run. */
 export function findDbBench(): Program | undefined {
   const { stdout, stderr, error } = spawnSync(DB_BENCH, ["--version"], { encoding: "utf8" });
   if (error !== undefined) return undefined;
   const version = /version (\S+)/.exec(`${stdout}\n${stderr}`)?.[1] ?? "of unknown version";
-  const notes = ["memtables of 64 MB are not in its cache bytes"];
+  const notes = ["its cache size does not include its 64 MB memtables"];
   return { name: DB_BENCH, version: `RocksDB ${version}`, words: [DB_BENCH], notes };
 }
 
-/** Default size of the block cache, parsed from its help; undefined if not mentioned. */
+/** Returns db_bench's default block cache size, parsed from its help; undefined if not listed. */
 export function dbBenchCacheBytes(): number | undefined {
   const { stdout, stderr, error } = spawnSync(DB_BENCH, ["--help"], { encoding: "utf8" });
   if (error !== undefined) return undefined;
@@ -35,16 +36,17 @@ export function dbBenchCacheBytes(): number | undefined {
   return found === null ? undefined : Number(found[1]);
 }
 
-/** Time for a rival to say its version. */
+/** How long a rival program may take to print its version. */
 const VERSION_MS_MAX = 60_000;
 
 /**
- * Asks a rival who it is. Returns what is wrong with it, and the cure, if it does not answer.
+ * Runs a rival program with --version to get its name and version. If that fails, returns a message
+ * with the problem and advice.
  *
- * @param command a command of the shell, to which flags are added.
+ * @param command a shell command, to which flags are appended
  */
 export function findRival(command: string): Program | string {
-  // With exec, a signal reaches the program and not a shell around it.
+  // With `exec`, signals reach the program itself rather than a wrapping shell.
   const words = ["/bin/sh", "-c", `exec ${command} "$@"`, "sh"];
   const { status, stdout, stderr } = spawnSync(words[0]!, [...words.slice(1), "--version"], {
     encoding: "utf8",
@@ -52,28 +54,31 @@ export function findRival(command: string): Program | string {
     timeout: VERSION_MS_MAX,
   });
   const said = `${stderr}\n${stdout}`.trim().split("\n")[0]!.trim();
-  // The shell has these codes for a program that is not there, and for one that is none.
+  // The shell exits with 127 if the program is not found, and with 126 if it is not executable.
   if (status === 127 || status === 126) return `cannot be started (${said}); check its path`;
   const named = /^(\w[\w .()+-]*?) version (\S.*)$/m.exec(stdout);
   if (status === 0 && named !== null) {
     return { name: named[1]!, version: named[2]!.trim(), words, notes: [] };
   }
-  const cure = "a rival answers as db_bench does: NAME version VERSION";
-  return `said "${said}" when it was asked for its --version; ${cure}`;
+  const cure = 'a rival must print "NAME version VERSION", as db_bench does';
+  return `printed "${said}" for --version; ${cure}`;
 }
 
 interface ProgramOptions {
   readonly flags: readonly string[];
   /** Kills the process when aborted; `runProgram` then resolves. */
   readonly signal: AbortSignal;
-  /** Receives the id of the process as soon as it has one. */
+  /** Called with the process id as soon as the process has started. */
   readonly onStart: (pid: number) => void;
-  /** Receives each line without its line end. */
+  /** Called with each line of standard output, without its line ending. */
   readonly onOutput: (line: string) => void;
   readonly onErrorOutput: (line: string) => void;
 }
 
-/** Resolves when it has ended. Rejects with ENGINE_IO or ENGINE_NO_SPACE if it failed by itself. */
+/**
+ * Resolves when the program has exited. Rejects with ENGINE_IO or ENGINE_NO_SPACE if it failed,
+ * unless it was aborted.
+ */
 export async function runProgram(program: Program, options: ProgramOptions): Promise<void> {
   const { signal } = options;
   if (signal.aborted) return;
@@ -102,7 +107,7 @@ export async function runProgram(program: Program, options: ProgramOptions): Pro
     });
     if (ended === undefined || signal.aborted) return;
     const code = /no space left/i.test(complaint) ? "ENGINE_NO_SPACE" : "ENGINE_IO";
-    throw new EngineError(code, `${program.name} ended with ${ended}: ${complaint}`);
+    throw new EngineError(code, `${program.name} exited with ${ended}: ${complaint}`);
   } finally {
     signal.removeEventListener("abort", kill);
   }

@@ -1,4 +1,4 @@
-// Converts a report of db_bench to a row of the result.
+// Converts a db_bench report to a result row.
 
 import type { Durability, EngineStats } from "../../engines/engine.ts";
 import type { Interval, OperationResult, Row } from "../../reports/model/result.ts";
@@ -20,7 +20,7 @@ export interface NativeRowFacts {
   readonly cacheBytes: number;
   readonly threads: number;
   readonly intervals: Interval[];
-  /** Number and size of the files in its folder at the end. */
+  /** Number and total size of the files in the data directory at the end of the benchmark. */
   readonly disk: { readonly files: number; readonly bytes: number };
   readonly notes: readonly string[];
 }
@@ -113,7 +113,8 @@ function returnsOf(
 ): OperationResult["returns"] {
   const reads = operation === OPERATION_NAMES[OperationKind.read] && found !== undefined;
   if (!reads || found.reads === 0) return { OK: count };
-  // Several threads draw their keys alike, and db_bench prints what one of them found.
+  // All threads draw keys from the same distribution, but db_bench prints the hits of only one, so
+  // scale them to the total.
   const hits = Math.round((count * found.hits) / found.reads);
   return { OK: hits, ...(hits === count ? {} : { NOT_FOUND: count - hits }) };
 }
@@ -123,7 +124,7 @@ function bucketsOf(
   benchmark: DbBenchmark,
 ): NonNullable<Row["latencyBuckets"]> {
   return report.histograms.map((histogram) => {
-    // A put takes as long as its batch, which has a single entry in the histogram.
+    // Each put has the latency of its batch, but the histogram has only one entry per batch.
     const each = benchmark.shape === "batches" ? report.operations / histogram.count : 1;
     const buckets = histogram.buckets.map(({ from, to, count }) => ({
       fromNs: from * NS,
@@ -138,23 +139,29 @@ function notesOf(report: NativeReport, facts: NativeRowFacts): string[] {
   const { benchmark } = facts;
   const notes: string[] = [];
   if (benchmark.divisor > 1) {
-    notes.push(`${report.operations} operations: 1/${benchmark.divisor} of what was asked for`);
+    notes.push(`${report.operations} operations: 1/${benchmark.divisor} of the requested number`);
   }
   if (report.found !== undefined) {
     const { hits, reads } = report.found;
     notes.push(`${hits} of ${reads} found${facts.threads > 1 ? " by one of its threads" : ""}`);
   } else if (report.message !== "" && benchmark.divisor === 1) notes.push(report.message);
   if (report.histograms.length > 0) {
-    notes.push("it times in whole microseconds; percentiles are interpolated in its buckets");
+    notes.push(
+      "latencies have a resolution of 1 microsecond; percentiles are " +
+        "interpolated within histogram buckets",
+    );
   }
-  if (benchmark.writerBeside) notes.push("beside it one more thread overwrote keys");
+  if (benchmark.writerBeside) notes.push("one additional thread overwrote keys concurrently");
   return [...notes, ...facts.notes];
 }
 
-/** For smaller amounts, the resolution of a hundredth of a GB is too coarse. */
+/** db_bench reports bytes in hundredths of a GB, which is too coarse for smaller amounts. */
 const USER_BYTES_MIN = 100e6;
 
-/** Figures that do not need --statistics, which would slow the benchmark down. */
+/**
+ * Returns the statistics that are available without --statistics, which would slow the benchmark
+ * down.
+ */
 function statsOf(report: NativeReport, facts: NativeRowFacts): EngineStats {
   const { compactionWrittenBytes, ingestedBytes, stalls, stallNs } = report.stats;
   const user = userBytesOf(report, facts);

@@ -1,13 +1,14 @@
-// Runs a program that takes db_bench's flags and prints its lines, as a store in a comparison: in
-// separate processes but with the same benchmarks, keys, values, compression, filter, cache and
-// durability. It is RocksDB's own db_bench, or a rival that the user names.
+// Adapts a program with db_bench's flags and output format, so that it can be compared with our
+// engines. It runs in separate processes, but with the same benchmarks, keys, values, compression,
+// filter, cache and durability. The program is RocksDB's own db_bench, or one that the user passes
+// with --rival.
 //
-// Steps, for each planned process (plan.ts):
-//  1. Start it on the folder of the run, and show its progress.
-//  2. Convert each benchmark to a row as soon as it is reported, with what was observed from
-//     outside (monitor.ts).
-//  3. On an interrupt, kill it; the current benchmark gets no row.
-//  4. One that ends without a report of each benchmark has failed, whatever its exit code.
+// For each planned process (plan.ts):
+// 1. Start it on the run's directory, and show its progress.
+// 2. Convert each benchmark to a result row as soon as it is reported, adding the resource usage
+//    that monitor.ts observed.
+// 3. On an interrupt, kill the process; the current benchmark gets no row.
+// 4. A process that exits without reporting every benchmark has failed, whatever its exit code.
 
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
@@ -26,7 +27,10 @@ interface DbBenchStoreOptions {
   /** Engine name for the rows. */
   readonly name: string;
   readonly program: Program;
-  /** Size of the block cache in bytes; the default is that of the engines beside it. */
+  /**
+   * Size of the block cache in bytes. The default is the same as for the engines it is compared
+   * with.
+   */
   readonly cacheBytes?: number | undefined;
 }
 
@@ -45,9 +49,9 @@ export class DbBenchStore implements StoreBeside {
   }
 
   lackOf({ offer, waitForCompactions }: RunSettings): string | undefined {
-    if (offer.kind === "open") return "it has no open loop";
-    if (waitForCompactions) return "its writes do not wait for compactions";
-    return offer.thinkMs === undefined ? undefined : "its clients have no think time";
+    if (offer.kind === "open") return "it does not support open-loop load";
+    if (waitForCompactions) return "it cannot make its writes wait for compactions";
+    return offer.thinkMs === undefined ? undefined : "it does not support think time";
   }
 
   async *execute(settings: SuiteSettings, run: StoreRun): AsyncGenerator<Row, void, undefined> {
@@ -76,12 +80,15 @@ interface CallOptions {
   readonly dir: string;
 }
 
-/** One process from start to end. */
+/** One invocation of the program, from start to exit. */
 class Call {
   readonly #options: CallOptions;
   readonly #output: DbBenchOutput;
   readonly #monitor = new ProgramMonitor();
-  /** Rows are completed when they are taken, after all output that came with them was read. */
+  /**
+   * Functions that complete a row. They are called only when the row is consumed, after all the
+   * output that arrived with it has been read.
+   */
   readonly #rows: (() => Row)[] = [];
   /** Index of the current benchmark. */
   #position = 0;
@@ -133,8 +140,11 @@ class Call {
     if (missing === undefined || run.signal.aborted) return;
     const { nativeName: name } = missing;
     const example = `${name} : 2.5 micros/op 400000 ops/sec 2.5 seconds 1000000 operations;`;
-    const cure = `it is to print one as db_bench does: "${example}"`;
-    throw new EngineError("ENGINE_IO", `${store.name} ended without a line of ${name}; ${cure}`);
+    const cure = `it must print one in db_bench's format: "${example}"`;
+    throw new EngineError(
+      "ENGINE_IO",
+      `${store.name} exited without printing a result line for ${name}; ${cure}`,
+    );
   }
 
   get #current(): PlannedBenchmark | undefined {
@@ -156,7 +166,8 @@ class Call {
   #reported(report: NativeReport): void {
     const benchmark = this.#current?.benchmark;
     const row = benchmark === undefined ? undefined : this.#rowOf(report);
-    // The program opens or empties its store before these, outside of the time that it reports.
+    // Before these benchmarks the program opens or empties its store, which is not part of the
+    // reported time.
     const hasSetup = this.#position === 0 || benchmark?.store === "empty";
     const complete = this.#monitor.finishBenchmark(report.seconds * 1e9, hasSetup);
     this.#advance(row);
@@ -167,7 +178,7 @@ class Call {
   #skipped(reason: string): void {
     const { run, store } = this.#options;
     const name = this.#current?.benchmark?.name ?? "fill";
-    run.progress.leftOut(`${store.name} ${name} is left out: ${reason}`);
+    run.progress.leftOut(`skipping ${store.name} ${name}: ${reason}`);
     this.#advance(undefined);
   }
 
@@ -196,7 +207,7 @@ class Call {
       intervals: this.#ticks.intervals(report.operations, report.seconds),
       notes: this.#notes(threads),
     });
-    // Rows are compared only with those of equal conditions.
+    // A row is compared only with rows that have the same conditions.
     return { ...row, ...measuredNow(), ...(conditions && { conditions }) };
   }
 
@@ -204,15 +215,17 @@ class Call {
     const { program } = this.#options.store;
     const { settings } = this.#output;
     const notes = [...program.notes];
-    if (settings.length > 0) notes.push(`its settings: ${settings.join("; ")}`);
+    if (settings.length > 0) notes.push(`reported settings: ${settings.join("; ")}`);
     if (this.#options.settings.workload.seconds !== undefined)
-      notes.push("it has no limit of time");
-    if (threads > 1) notes.push(`${threads} threads of the system`);
+      notes.push("the time limit does not apply to this program");
+    if (threads > 1) notes.push(`${threads} operating system threads`);
     return [...notes, ...this.warnings];
   }
 }
 
-/** Number and size of the files in a folder, without those that vanish during the count. */
+/**
+ * Counts the files in a directory and their total size, ignoring files that are deleted meanwhile.
+ */
 function folderFiles(dir: string): { readonly files: number; readonly bytes: number } {
   let files = 0;
   let bytes = 0;

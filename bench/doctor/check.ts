@@ -22,15 +22,21 @@ export type CheckName =
 
 export interface Check {
   readonly name: CheckName;
-  /** `unknown` means that the system does not tell, or that it was not measured. */
+  /** `unknown` means that the system does not report the value, or that it was not measured. */
   readonly state: "good" | "poor" | "unknown";
-  /** Observation of the check. */
+  /** What the check observed. */
   readonly found: string;
-  /** Command or other remedy; empty when nothing is wrong. */
+  /**
+   * Advice: a command or other fix, or empty if nothing is wrong. The name is part of the JSON
+   * output.
+   */
   readonly cure: string;
 }
 
-/** These checks do not prevent good figures, but explain possible differences. */
+/**
+ * Advisory checks: failing them does not make the machine unfit, but may explain differences
+ * between results.
+ */
 const ADVICE: ReadonlySet<CheckName> = new Set(["turbo", "hyper-threading", "cores", "mapped log"]);
 
 /**
@@ -51,11 +57,12 @@ export function unknown(name: CheckName, found: string, cure = ""): Check {
   return { name, state: "unknown", found, cure };
 }
 
-/** Whether this check alone makes the machine unfit. */
+/** Whether this check alone makes the machine unfit for benchmarks. */
 export function isDecisive({ name, state }: Check): boolean {
   return state === "poor" && !ADVICE.has(name);
 }
 
+/** The overall verdict, as it appears in the JSON output. The last value means inconclusive. */
 export type Fitness = "fit" | "unfit" | "cannot tell";
 
 export function fitnessOf(checks: readonly Check[]): Fitness {
@@ -65,7 +72,7 @@ export function fitnessOf(checks: readonly Check[]): Fitness {
   return [...MEASURED].every(isMeasured) ? "fit" : "cannot tell";
 }
 
-/** Sorts the worst first and keeps the order of equals. */
+/** Sorts the checks from worst to best. The sort is stable. */
 export function worstFirst(checks: readonly Check[]): Check[] {
   const rank = (check: Check) => {
     if (isDecisive(check)) return 0;

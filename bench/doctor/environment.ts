@@ -1,4 +1,4 @@
-// Describes the machine of a measurement, and reasons to doubt its figures.
+// Describes the machine on which a measurement runs, and any reasons to distrust its results.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -12,7 +12,7 @@ const GOVERNOR_FILE = "/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor";
 const HUGE_PAGES_FILE = "/sys/kernel/mm/transparent_hugepage/enabled";
 const MOUNTS_FILE = "/proc/self/mounts";
 
-/** @param dataDir folder of the engines' data, which may not exist yet. */
+/** @param dataDir the engines' data directory, which need not exist yet */
 export function captureEnvironment(dataDir: string): Environment {
   const cpus = os.cpus();
   const clock = measureClock();
@@ -39,10 +39,11 @@ export function captureEnvironment(dataDir: string): Environment {
   return { ...facts, warnings: warningsOf(facts) };
 }
 
-/** Bytes available to this user on the disk of a folder. */
+/** Returns the bytes available to this user on the file system that contains `dir`. */
 export function freeBytesAt(dir: string): number {
   const { bavail, bsize, frsize } = fs.statfsSync(dir);
-  // Blocks are counted in units of `frsize` (statvfs(3)), which older versions of Node lack.
+  // Blocks are counted in units of `frsize` (statvfs(3)), which older versions of Node do not
+  // report.
   return bavail * (frsize || bsize);
 }
 
@@ -55,7 +56,7 @@ function readLine(file: string): string | undefined {
   }
 }
 
-/** Type of the file system that contains a path, or its nearest existing parent. */
+/** Returns the type of the file system that contains a path, or its nearest existing parent. */
 function fileSystemOf(target: string): string | undefined {
   let mounts: string;
   try {
@@ -73,7 +74,7 @@ function fileSystemOf(target: string): string | undefined {
       String.fromCharCode(Number.parseInt(octal, 8)),
     );
     const inside = real === mount || real.startsWith(mount.endsWith("/") ? mount : `${mount}/`);
-    // If two file systems are mounted on the same path, the later one counts.
+    // If two file systems are mounted on the same path, the later mount hides the earlier one.
     if (inside && mount.length >= longest) {
       longest = mount.length;
       type = kind;
@@ -95,16 +96,19 @@ type Facts = Omit<Environment, "warnings">;
 
 /** File systems in memory, which do not survive a power failure. */
 const IN_MEMORY: ReadonlySet<string> = new Set(["tmpfs", "ramfs"]);
-/** The root of a container. With `podman run --rm` it is `volatile`: a sync does nothing. */
+/**
+ * The root file systems of containers. `podman run --rm` mounts them `volatile`, so a sync does
+ * nothing.
+ */
 const OVERLAYS: ReadonlySet<string> = new Set(["overlay", "fuse.fuse-overlayfs"]);
 const CLOCK_STEP_MAX_NS = 1000;
 
-/** One line for each reason to doubt the figures. */
+/** Returns one warning for each reason to distrust the results. */
 function warningsOf(facts: Facts): string[] {
   const warnings = environmentChecks(facts)
     .filter(({ state }) => state === "poor")
     .map(({ found }) => found);
-  if (facts.gitDirty === true) warnings.push("the checkout differs from its commit");
+  if (facts.gitDirty === true) warnings.push("the checkout has uncommitted changes");
   return warnings;
 }
 
@@ -119,11 +123,12 @@ export function environmentChecks(facts: Facts): Check[] {
 }
 
 function checkGovernor({ governor }: Facts): Check {
-  if (governor === undefined) return unknown("governor", "none is to be seen from here");
+  if (governor === undefined)
+    return unknown("governor", "no CPU governor is visible on this system");
   if (governor === "performance") return good("governor", governor);
   return poor(
     "governor",
-    `the CPU governor is ${governor}: the clock rate follows the load`,
+    `the CPU governor is ${governor}: the clock rate varies with the load`,
     "echo performance | sudo tee /sys/devices/system/cpu/cpu*/cpufreq/scaling_governor",
   );
 }
@@ -134,7 +139,7 @@ function checkLoadAverage({ loadAverage, cores }: Facts): Check {
   return poor(
     "load average",
     `the machine was busy before the run: ${found}`,
-    "wait until it has fallen, a minute or two after the work has ended: uptime",
+    "wait for it to fall, which takes a minute or two after other work ends; check with: uptime",
   );
 }
 
@@ -142,30 +147,31 @@ function checkCores({ cores }: Facts): Check {
   if (cores > 1) return good("cores", `${cores}`);
   return poor(
     "cores",
-    "one core: background work of the engines takes turns with the load generator",
-    "a machine with two cores or more",
+    "only one core: the engines' background work competes with the load generator",
+    "use a machine with at least two cores",
   );
 }
 
 function checkFileSystem({ fileSystem }: Facts): Check {
-  if (fileSystem === undefined) return unknown("file system", "its type is not to be seen");
+  if (fileSystem === undefined)
+    return unknown("file system", "cannot determine the file system type");
   if (OVERLAYS.has(fileSystem)) {
     return poor(
       "file system",
-      `the data lies on ${fileSystem}, not on a volume: writes cost more, and syncs may be ignored`,
-      "give the container a volume (-v ringbench:/data), and name it by --dir",
+      `the data is on ${fileSystem}, not on a volume: writes are slower, and syncs may be ignored`,
+      "mount a volume in the container (-v ringbench:/data), and select it with --dir",
     );
   }
   if (!IN_MEMORY.has(fileSystem)) return good("file system", fileSystem);
   return poor(
     "file system",
-    `the data lies on ${fileSystem}: no durability level means anything there`,
-    "name a folder on a disk by --dir; these are there: df -hT",
+    `the data is on ${fileSystem}, which is in memory: durability levels have no effect there`,
+    "use --dir to select a directory on a disk; list the file systems with: df -hT",
   );
 }
 
 function checkClock({ clockStepNs }: Facts): Check {
-  const found = `the clock moves in steps of ${Math.round(clockStepNs)} ns`;
+  const found = `the clock resolution is ${Math.round(clockStepNs)} ns`;
   if (clockStepNs <= CLOCK_STEP_MAX_NS) return good("clock", found);
   return poor(
     "clock",

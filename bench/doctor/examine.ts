@@ -1,8 +1,8 @@
-// Examines within about five seconds whether this machine is fit for benchmarks:
+// Checks, in about five seconds, whether this machine is suitable for benchmarks:
 //
-//  1. read the settings and the counters of the kernel;
-//  2. measure timers, disk and CPU in turn, since they would disturb each other;
-//  3. read the counters again: the difference shows the activity of other processes.
+// 1. Read the kernel's settings and counters.
+// 2. Measure timers, disk and CPU one after another, since they would disturb each other.
+// 3. Read the counters again. The difference shows the activity of other processes.
 
 import type { Environment } from "../../reports/model/result.ts";
 import type { Check } from "./check.ts";
@@ -20,7 +20,7 @@ import {
 export interface Examination {
   readonly machine: ExaminedMachine;
   readonly environment: Omit<Environment, "warnings">;
-  /** An empty folder on the disk to measure; files remain in it. */
+  /** An empty directory on the disk to measure. The checks leave files in it. */
   readonly dir: string;
   /** Free bytes on that disk. */
   readonly freeBytes: number;
@@ -38,14 +38,14 @@ export async function examine(examination: Examination): Promise<Check[]> {
   const step = (what: string) => {
     if (!signal.aborted) onStep(what);
   };
-  step("how late timers are");
+  step("timer latency");
   const timer = await checkTimer(machine, signal);
-  step("how long the disk takes");
+  step("disk sync latency");
   const sync = await checkSync(machine, signal, dir);
-  step("how even the CPU is");
+  step("CPU noise");
   const noise = await checkNoise(machine, signal);
   const after = takeSample(files);
-  // Causes precede their effects.
+  // List the likely causes before the measurements that they affect.
   return [
     ...countedChecks(before, after, clock.now() - startNs),
     ...environmentChecks(environment),

@@ -1,4 +1,5 @@
-// Checks based on the Linux kernel: counters between two samples, and settings of the CPU.
+// Checks that use data from the Linux kernel: the change of counters between two samples, and CPU
+// settings.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { formatBytes, formatCount, formatDigits } from "../../reports/text/format.ts";
@@ -6,12 +7,12 @@ import { type Check, good, poor, unknown } from "./check.ts";
 
 type SystemFiles = Pick<FileSystem, "readFileSync" | "listSync">;
 
-/** Share of the CPU time of the whole machine. */
+/** Largest acceptable CPU use of other processes, as a fraction of the machine's total CPU time. */
 const OTHERS_SHARE_MAX = 0.1;
-/** Share of the CPU time that this machine requested. */
+/** Largest acceptable steal time, as a fraction of the CPU time that this machine requested. */
 const STOLEN_SHARE_MAX = 0.01;
 const MEMORY_STALL_SHARE_MAX = 0.01;
-/** Processes below this number of cores are not named. */
+/** Processes that use less than this many cores are not listed by name. */
 const NAMED_CORES_MIN = 0.02;
 const NAMED_MAX = 3;
 
@@ -37,7 +38,7 @@ function checkOthers(before: Sample, after: Sample): Check {
   const name = "other processes";
   const total = (after.cpu?.total ?? 0) - (before.cpu?.total ?? 0);
   if (before.cpu === undefined || after.cpu === undefined || total <= 0) {
-    return unknown(name, "this system does not tell who is busy");
+    return unknown(name, "this system does not report CPU usage");
   }
   const ownTicks = ticksBetween(before, after, after.ownId ?? "");
   const othersTicks = Math.max(0, after.cpu.busy - before.cpu.busy - ownTicks);
@@ -46,21 +47,21 @@ function checkOthers(before: Sample, after: Sample): Check {
     .filter(({ ticks }) => ticks / ticksPerCore >= NAMED_CORES_MIN)
     .slice(0, NAMED_MAX);
   const names = busiest.map((load) => `${load.name} ${percent(load.ticks / ticksPerCore)}`);
-  const who = names.length === 0 ? "" : ` (of one core: ${names.join(", ")})`;
-  const found = `others take ${percent(othersTicks / total)} of all cores${who}`;
+  const who = names.length === 0 ? "" : ` (in % of one core: ${names.join(", ")})`;
+  const found = `other processes use ${percent(othersTicks / total)} of all cores${who}`;
   if (othersTicks / total <= OTHERS_SHARE_MAX) return good(name, found);
   if (busiest.length === 0) {
     return poor(
       name,
-      `${found}, and are not to be seen from here`,
-      "look outside of the container",
+      `${found}, but they are not visible from here`,
+      "look for them outside the container",
     );
   }
   const ids = busiest.map(({ id }) => id).join(",");
-  return poor(name, found, `end them, or wait for them; what they are: ps -fp ${ids}`);
+  return poor(name, found, `stop them or wait for them to finish; list them with: ps -fp ${ids}`);
 }
 
-/** Processes other than this one, grouped by name, the busiest first. */
+/** Returns the CPU use of all other processes, grouped by name, the busiest first. */
 function loadsBetween(before: Sample, after: Sample): Load[] {
   const busiestFirst = (a: Load, b: Load) => b.ticks - a.ticks;
   const others = [...after.processes]
@@ -76,7 +77,10 @@ function loadsBetween(before: Sample, after: Sample): Load[] {
   return [...loads.values()].sort(busiestFirst);
 }
 
-/** A process that is missing in `before` started since then. */
+/**
+ * Returns the ticks that a process used between the samples. A process that is missing from
+ * `before` started after it.
+ */
 function ticksBetween(before: Sample, after: Sample, id: string): number {
   const ticks = after.processes.get(id)?.ticks ?? 0;
   return Math.max(0, ticks - (before.processes.get(id)?.ticks ?? 0));
@@ -87,48 +91,60 @@ function checkStolen(before: Sample, after: Sample): Check {
   const stolen = (after.cpu?.stolen ?? 0) - (before.cpu?.stolen ?? 0);
   const wanted = (after.cpu?.busy ?? 0) - (before.cpu?.busy ?? 0) + stolen;
   if (before.cpu === undefined || after.cpu === undefined || wanted <= 0) {
-    return unknown(name, "this system does not tell");
+    return unknown(name, "not reported by this system");
   }
-  const found = `${percent(stolen / wanted)} of the time went to other virtual machines`;
+  const found =
+    `${percent(stolen / wanted)} of the requested CPU time ` + "went to other virtual machines";
   if (stolen / wanted <= STOLEN_SHARE_MAX) return good(name, found);
-  return poor(name, found, "a machine, or cores, of your own; nothing in this one can mend it");
+  return poor(
+    name,
+    found,
+    "use a dedicated machine or dedicated cores; this cannot be " +
+      "fixed from inside the virtual machine",
+  );
 }
 
 function checkQuota({ quota: before }: Sample, { quota: after }: Sample): Check {
   const name = "CPU quota";
-  if (before === undefined || after === undefined) return unknown(name, "there are no groups here");
+  if (before === undefined || after === undefined)
+    return unknown(name, "this system has no control groups");
   const times = after.timesThrottled - before.timesThrottled;
   if (after.cores === Number.POSITIVE_INFINITY && times === 0) return good(name, "no limit");
   const limit = `${formatDigits(after.cores)} cores`;
-  if (times === 0) return good(name, `${limit}, and nothing was held back`);
-  const found = `held back ${formatCount(times)} times`;
-  const onHost = "lift the limit of the container on its host: --cpuset-cpus instead of --cpus";
-  // In a container, the limit may belong to a control group that only the host sees.
+  if (times === 0) return good(name, `${limit}, never throttled`);
+  const found = `throttled ${formatCount(times)} times`;
+  const onHost =
+    "remove the container's CPU limit on its host: use --cpuset-cpus instead of --cpus";
+  // In a container, the limit may belong to a control group that is visible only on the host.
   if (after.file === "") return poor(name, found, onHost);
   const cure = after.isOfContainer ? onHost : `echo ${after.lifted} | sudo tee ${after.file}`;
-  return poor(name, `${found}: ${limit}`, cure);
+  return poor(name, `${found}: the limit is ${limit}`, cure);
 }
 
 function checkSwap({ swap: before }: Sample, { swap: after }: Sample): Check {
   const name = "swap";
   if (before === undefined || after === undefined)
-    return unknown(name, "this system does not tell");
+    return unknown(name, "not reported by this system");
   const pages = after.movedPages - before.movedPages;
   const used = after.usedBytes === 0 ? "none in use" : `${formatBytes(after.usedBytes)} in use`;
   // Swapped pages have no effect until they are accessed.
-  if (pages === 0) return good(name, `${used}, nothing moved`);
-  return poor(name, `${used}, ${formatCount(pages)} pages were moved`, "sudo swapoff -a");
+  if (pages === 0) return good(name, `${used}, no swapping`);
+  return poor(name, `${used}, ${formatCount(pages)} pages swapped in or out`, "sudo swapoff -a");
 }
 
 function checkMemoryPressure(before: Sample, after: Sample, elapsedNs: number): Check {
   const name = "memory pressure";
   if (before.memoryStallNs === undefined || after.memoryStallNs === undefined) {
-    return unknown(name, "this system does not tell");
+    return unknown(name, "not reported by this system");
   }
   const share = (after.memoryStallNs - before.memoryStallNs) / elapsedNs;
   const found = `processes waited for memory ${percent(share)} of the time`;
   if (share <= MEMORY_STALL_SHARE_MAX) return good(name, found);
-  return poor(name, found, "end what needs the most: ps -eo rss,pid,args --sort=-rss | head");
+  return poor(
+    name,
+    found,
+    "stop the processes that use the most memory: ps -eo rss,pid,args --sort=-rss | head",
+  );
 }
 
 function percent(share: number): string {
@@ -142,7 +158,7 @@ export function settingChecks(files: SystemFiles): Check[] {
 }
 
 function checkTurbo(files: SystemFiles): Check {
-  // Intel's driver has a switch for "off", all others one for "on".
+  // Intel's driver has a switch that disables turbo; all other drivers have one that enables it.
   const switches = [
     { file: `${CPU}/intel_pstate/no_turbo`, on: "0", off: "1" },
     { file: `${CPU}/cpufreq/boost`, on: "1", off: "0" },
@@ -151,16 +167,16 @@ function checkTurbo(files: SystemFiles): Check {
     const value = readText(files, file);
     if (value === off) return good("turbo", "off");
     if (value !== on) continue;
-    const found = "on: the clock rate depends on the heat, and on how many cores are busy";
+    const found = "on: the clock rate depends on the temperature and on how many cores are busy";
     return poor("turbo", found, `echo ${off} | sudo tee ${file}`);
   }
-  return unknown("turbo", "no switch is to be seen from here");
+  return unknown("turbo", "no turbo setting is visible on this system");
 }
 
 function checkHyperThreading(files: SystemFiles): Check {
   const active = readText(files, `${CPU}/smt/active`);
-  if (active === undefined) return unknown("hyper-threading", "this system does not tell");
-  if (active === "0") return good("hyper-threading", "no threads that share a core are to be seen");
+  if (active === undefined) return unknown("hyper-threading", "not reported by this system");
+  if (active === "0") return good("hyper-threading", "off, or not visible on this system");
   const found = "on: two threads may share a core, and halve each other's speed";
   return poor("hyper-threading", found, `echo off | sudo tee ${CPU}/smt/control`);
 }
@@ -176,12 +192,12 @@ interface Sample {
   readonly memoryStallNs?: number | undefined;
 }
 
-/** Ticks of the kernel, summed over all cores. */
+/** Kernel clock ticks, summed over all cores. */
 interface CpuTicks {
   readonly cores: number;
   readonly total: number;
   readonly busy: number;
-  /** Time that this virtual machine requested but another one got. */
+  /** CPU time that this virtual machine requested, but the hypervisor gave to another. */
   readonly stolen: number;
 }
 
@@ -192,19 +208,22 @@ interface ProcessTicks {
 
 /** CPU limit of this process's control groups, and how often it was throttled. */
 interface CpuQuota {
-  /** The tightest limit in cores; Infinity without one. */
+  /** The tightest limit, in cores; Infinity if there is no limit. */
   readonly cores: number;
-  /** File of that limit; below, the content that removes the limit. */
+  /** The file that sets this limit. Writing `unlimitedValue` to it removes the limit. */
   readonly file: string;
   readonly lifted: string;
-  /** Whether the topmost group has it: that of a whole machine can have none. */
+  /**
+   * Whether the limit is on the topmost visible group. That implies a container, because the root
+   * group of a machine cannot have a limit.
+   */
   readonly isOfContainer: boolean;
   readonly timesThrottled: number;
 }
 
 /**
- * Reads the counters of the Linux kernel for the whole machine. The difference of two samples shows
- * the activity in between. Values that other systems lack are undefined.
+ * Reads the Linux kernel's machine-wide counters. The difference between two samples shows the
+ * activity in between. Values that this system does not report are undefined.
  */
 export function takeSample(files: SystemFiles): Sample {
   return {
@@ -217,7 +236,7 @@ export function takeSample(files: SystemFiles): Sample {
   };
 }
 
-/** Undefined when the file does not exist or may not be read. */
+/** Returns undefined if the file does not exist or is not readable. */
 function readText(files: SystemFiles, path: string): string | undefined {
   try {
     return new TextDecoder().decode(files.readFileSync(path)).trim();
@@ -226,7 +245,7 @@ function readText(files: SystemFiles, path: string): string | undefined {
   }
 }
 
-/** The number after a name at the start of a line. */
+/** Parses the number that follows `name` at the start of a line. */
 function numberAfter(text: string | undefined, name: string): number | undefined {
   const match = new RegExp(`^${name}[ :]+(\\d+)`, "m").exec(text ?? "");
   return match === null ? undefined : Number(match[1]);
@@ -236,7 +255,7 @@ function cpuTicks(files: SystemFiles): CpuTicks | undefined {
   const text = readText(files, "/proc/stat");
   const line = /^cpu +(.*)$/m.exec(text ?? "")?.[1];
   if (text === undefined || line === undefined) return undefined;
-  // The time of guests follows, but `user` and `nice` already include it.
+  // The guest time fields come next, but `user` and `nice` already include them.
   const [user = 0, nice = 0, system = 0, idle = 0, ioWait = 0, irq = 0, softIrq = 0, stolen = 0] =
     line.split(" ").map(Number);
   const busy = user + nice + system + irq + softIrq;
@@ -260,7 +279,10 @@ function processTicks(files: SystemFiles): Map<string, ProcessTicks> {
   return processes;
 }
 
-/** Limits apply to all groups below, so those from this process up to the root are read. */
+/**
+ * A group's limit also applies to its descendants, so read every group from this process up to the
+ * root.
+ */
 function cpuQuota(files: SystemFiles): CpuQuota | undefined {
   const groups = readText(files, "/proc/self/cgroup");
   if (groups === undefined) return undefined;
@@ -289,7 +311,10 @@ function cpuQuota(files: SystemFiles): CpuQuota | undefined {
   return quota;
 }
 
-/** `max 100000` or `150000 100000`: microseconds of CPU time per period, and the period. */
+/**
+ * Reads a cgroup v2 limit, such as `max 100000` or `150000 100000`: the CPU time allowed per
+ * period, then the period, in microseconds.
+ */
 function limitOf(files: SystemFiles, dir: string) {
   const file = `${dir}/cpu.max`;
   const [quota, period] = (readText(files, file) ?? "max").split(" ").map(Number);

@@ -1,5 +1,5 @@
-// Checks whether our engines can write their logs through a memory mapping. They fall back to
-// write(2) without a message, so the same code can look half as fast on another machine.
+// Checks whether our engines can write their logs through a memory mapping. They silently fall back
+// to write(2), so the same code can look half as fast on another machine.
 
 import path from "node:path";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
@@ -9,12 +9,19 @@ import { type Check, good, poor, unknown } from "./check.ts";
 const EFFECT = "lsm, memory and hashlog use write(2), so their small puts are about half as fast";
 
 const OBSTACLES = {
-  platform: { cause: "it needs Linux on x64 or arm64", fix: "" },
+  platform: { cause: "requires Linux on x64 or arm64", fix: "" },
   ffi: { cause: "node:ffi is not available", fix: "use Node 26, without --no-experimental-ffi" },
-  "file system": { cause: "it needs ext4 or tmpfs", fix: "name a folder on ext4 by --dir" },
+  "file system": {
+    cause: "requires ext4 or tmpfs",
+    fix: "use --dir to select a directory on ext4",
+  },
 } as const;
 
-/** Makes one small write as a log does. @param dir an empty folder, in which a file remains. */
+/**
+ * Makes one small write in the way that a write-ahead log does, and checks whether it was mapped.
+ *
+ * @param dir an empty directory; the check leaves a file in it
+ */
 export function checkLogMapping(files: Pick<FileSystem, "openSync">, dir: string): Check {
   let isMapped: boolean | undefined;
   try {
@@ -27,11 +34,12 @@ export function checkLogMapping(files: Pick<FileSystem, "openSync">, dir: string
       file.closeSync();
     }
   } catch {
-    // The check of the disk reports that the folder cannot be written.
+    // The "disk sync" check already reports that the directory is not writable.
   }
-  if (isMapped === undefined) return unknown("mapped log", "it could not be tried");
+  if (isMapped === undefined) return unknown("mapped log", "could not be tested");
   if (isMapped) return good("mapped log", "on: small writes at durability os make no system call");
-  // ext2 and ext3 have the number of ext4, and refuse the mapping only when it is tried.
+  // ext2 and ext3 have the same magic number as ext4, so they are detected only when the mapping
+  // fails.
   const { cause, fix } = OBSTACLES[findMappingObstacle(dir) ?? "file system"];
   return poor("mapped log", `off (${cause}): ${EFFECT}`, fix);
 }

@@ -1,5 +1,5 @@
-// Checks that measure the duration of disk syncs, the evenness of the CPU, and the delay of timers.
-// Each repeats the same step for a limited time.
+// Checks that measure disk sync latency, CPU noise and timer latency. Each repeats the same step
+// for a limited time.
 
 import path from "node:path";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
@@ -20,14 +20,20 @@ export interface ExaminedMachine {
 
 /** Time limit for each kind of measurement, however slow the machine is. */
 const BUDGET_NS = 1.5e9;
-/** Minimum number of samples regardless of the time limit, since fewer look too even. */
+/**
+ * Minimum number of samples regardless of the time limit, since fewer would understate the
+ * variation.
+ */
 const COUNT_MIN = 10;
 
 const SYNC_COUNT = 100;
 const SYNC_BYTES = 4096;
-/** No device answers faster; the fastest with a protected cache take 12 us. */
+/**
+ * No real device syncs faster than this; the fastest, with a power-loss-protected cache, take 12
+ * µs.
+ */
 const SYNC_MIN_NS = 10_000;
-/** Flash without a protected cache is slower than this. */
+/** Flash without a power-loss-protected cache syncs more slowly than this. */
 const SYNC_PROTECTED_NS = 100_000;
 /** Largest ratio of the 99th percentile to the median. */
 const SYNC_SPREAD_MAX = 10;
@@ -42,10 +48,10 @@ const WARM_UP_COUNT = 15;
 
 const TIMER_NS = 1e6;
 const TIMER_COUNT = 500;
-/** `systemTimer` guarantees a little over a millisecond. */
+/** `systemTimer` is normally late by at most a little over a millisecond. */
 const LATENESS_MAX_NS = 2e6;
 
-/** @param dir an empty folder, in which a file remains. */
+/** @param dir an empty directory; the check leaves a file in it */
 export async function checkSync(
   machine: ExaminedMachine,
   signal: AbortSignal,
@@ -70,8 +76,8 @@ export async function checkSync(
     }
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    const found = `nothing can be written there (${code ?? message})`;
-    return unknown("disk sync", found, "name another folder by --dir");
+    const found = `cannot write to the directory (${code ?? message})`;
+    return unknown("disk sync", found, "use --dir to select another directory");
   }
   return signal.aborted ? notMeasured("disk sync") : judgeSync(times);
 }
@@ -80,22 +86,32 @@ function judgeSync(times: Histogram): Check {
   const { p50, p99 } = times.summary();
   const found = `a write is durable after ${formatNanoseconds(p50)}, p99 ${formatNanoseconds(p99)}`;
   if (p50 < SYNC_MIN_NS) {
-    const why = "no disk is so quick: it does not wait, and no durability level means anything";
-    return poor("disk sync", `${found}; ${why}`, "name a folder on another disk by --dir: df -hT");
+    const why =
+      "no disk is this fast, so syncs are being ignored and durability levels have no effect";
+    return poor(
+      "disk sync",
+      `${found}; ${why}`,
+      "use --dir to select a directory on another disk; list them with: df -hT",
+    );
   }
   if (p99 > SYNC_SPREAD_MAX * p50) {
-    const cure = "see who else writes (vmstat 1), or name a folder on another disk by --dir";
-    return poor("disk sync", `${found}: the disk is uneven`, cure);
+    const cure =
+      "check for other writers (vmstat 1), or use --dir to select a directory on another disk";
+    return poor("disk sync", `${found}: the sync latency varies widely`, cure);
   }
   if (p50 > SYNC_PROTECTED_NS) return good("disk sync", found);
-  const doubt = "a cache with a battery, or a virtual disk that does not wait";
+  const doubt = "this suggests a battery-backed cache, or a virtual disk that ignores syncs";
   return good("disk sync", `${found}: ${doubt}`);
 }
 
 export function checkFreeSpace(freeBytes: number): Check {
   const found = `${formatBytes(freeBytes)} free`;
   if (freeBytes >= FREE_MIN_BYTES) return good("free space", found);
-  return poor("free space", found, "make room, or name a folder on another disk by --dir: df -h");
+  return poor(
+    "free space",
+    found,
+    "free up space, or use --dir to select a directory on another disk; list them with: df -h",
+  );
 }
 
 /** The work of `checkNoise`: pure arithmetic, independent of memory and garbage collection. */
@@ -115,9 +131,11 @@ export async function checkNoise(machine: ExaminedMachine, signal: AbortSignal):
   const times = await repeat(machine, signal, WORK_COUNT, workNs);
   if (signal.aborted) return notMeasured(name);
   const variation = times.standardDeviation / times.mean;
-  const found = `the time of the same work varies by ${formatDigits(100 * variation)} %`;
+  const found = `the time for a fixed amount of work varies by ${formatDigits(100 * variation)} %`;
   if (variation <= NOISE_MAX) return good(name, found);
-  const cure = "mend what else is poor; else it is a neighbour of this virtual machine, or heat";
+  const cure =
+    "fix the other failed checks first; otherwise the cause is another virtual machine on " +
+    "this host, or thermal throttling";
   return poor(name, found, cure);
 }
 
@@ -133,10 +151,17 @@ export async function checkTimer(machine: ExaminedMachine, signal: AbortSignal):
   const { p50, p99 } = lateness.summary();
   const found = `late by ${formatNanoseconds(p50)}, p99 ${formatNanoseconds(p99)}`;
   if (p99 <= LATENESS_MAX_NS) return good("timer", found);
-  return poor("timer", found, "threads wait for a core: see other processes and stolen time");
+  return poor(
+    "timer",
+    found,
+    'threads are waiting for a core: see the checks "other processes" and "stolen time"',
+  );
 }
 
-/** Nanoseconds of each step; steps run in separate event loop turns, so that Ctrl-C works. */
+/**
+ * Repeats a measurement, and returns its times in nanoseconds. Each step runs in its own event-loop
+ * tick, so that Ctrl-C works.
+ */
 async function repeat(
   { clock, timer }: ExaminedMachine,
   signal: AbortSignal,

@@ -1,7 +1,8 @@
-// Tries the faults of the suite on one engine, in a process of its own (engine-process.ts).
+// Runs the fault cases of the suite against one engine, in a separate process (engine-process.ts).
 //
-// Every case starts from the same store, which has lived three times: tables, merged files and logs
-// are there where the engine has such. Its damage follows from the number of the case and the seed.
+// Every case starts from the same store, which has gone through three cycles of opening and
+// writing, so that it contains tables, merged files and logs if the engine has them. The damage is
+// determined by the case number and the seed.
 
 import type { Engine } from "../../engines/engine.ts";
 import type { MemoryDisk } from "../../engines/storage/memory-disk.ts";
@@ -20,26 +21,26 @@ interface Recording {
 }
 
 interface Prepared {
+  /** The files as a kill after the last write leaves them. `clean` has them after a clean close. */
   readonly killed: Files;
   readonly clean: Files;
-  /** At the end of the second life. */
+  /** The files at the end of the second write cycle. */
   readonly older: Files;
-  /** Files that the last write has changed. */
+  /** Names of the files that the last write changed, such as the active log. */
   readonly open: ReadonlySet<string>;
-  /** Sizes of all files after each write, the empty store first. */
+  /** The sizes of all files after each write. Index 0 is the empty store. */
   readonly sizes: readonly ReadonlyMap<string, number>[];
 }
 
-/** Opening and closing a store after a crash takes no more changes to files. */
+/** Upper bound on the file-modifying operations needed to open and close a store after a crash. */
 const RECOVERY_OPERATIONS_MAX = 36;
-/** Written after a recovery. */
+/** A record that is written after recovery, to check that the store still works. */
 const LATER_KEY = new TextEncoder().encode("written later");
 const LATER_VALUE = new TextEncoder().encode("after the recovery");
 
-const BY_RECORDING =
-  "computed from the writes and syncs of the engine, as strace has recorded them";
-const BY_CALLS = "strace makes system calls of the engine fail";
-const IN_MEMORY = "the disk of the engine is simulated in memory";
+const BY_RECORDING = "computed from the engine's writes and syncs, as recorded by strace";
+const BY_CALLS = "strace makes the engine's system calls fail";
+const IN_MEMORY = "the engine's disk is simulated in memory";
 const RECORDED: ReadonlySet<string> = new Set(["crash point", "power loss"]);
 
 export class FaultCases {
@@ -47,11 +48,11 @@ export class FaultCases {
   readonly #record: Recorder;
   #recorded: RecordedLives | undefined;
   readonly #seed: number;
-  /** After each write of all lives. */
+  /** The expected state of the store after each write, across all write cycles. */
   readonly #states: readonly State[];
   readonly #isSynced: boolean;
   readonly #prepared: Prepared;
-  /** Changing operations on files in all lives together. */
+  /** Total number of file-modifying operations in all write cycles. */
   readonly #operations: number;
 
   private constructor(
@@ -93,8 +94,9 @@ export class FaultCases {
   }
 
   /**
-   * Undefined where there is no such case, or it would change nothing. Rejects with NotRecorded
-   * when there can be none of this fault.
+   * Runs case `n` of a fault. Resolves to undefined if there is no such case, or if it would change
+   * nothing. Rejects if the engine's system calls cannot be recorded, in which case no case of this
+   * fault can run.
    */
   async run(fault: string, n: number): Promise<CaseAnswer | undefined> {
     const random = new Random(this.#seed).split(`${fault} ${n}`);
@@ -114,7 +116,7 @@ export class FaultCases {
     const files = isClean ? clean : killed;
     const damage = damageOf(fault, Math.floor(n / 2), { files, older, random });
     if (damage === undefined) return undefined;
-    // An open log of an earlier moment is a sound one of that moment.
+    // An older version of the active log is a valid log of an earlier state, so it is not damage.
     if (fault === "older file" && this.#prepared.open.has(damage.file)) return undefined;
     this.#stage.lay(damage.files);
     const oldest = isClean ? WRITES : this.#oldestAfter(damage);
@@ -126,8 +128,9 @@ export class FaultCases {
   }
 
   /**
-   * The oldest write whose state the store may be in, if this file is damaged after a kill. Where
-   * the last write is whole behind the damage, no crash can have left it: the store must say so.
+   * Returns the oldest write to which the store may silently roll back if this file is damaged
+   * after a kill. If the last write is intact after the damaged range, a crash cannot have caused
+   * the damage, so the store must report it.
    */
   #oldestAfter({ file, from, to }: Damage): number {
     const { open, sizes } = this.#prepared;
@@ -136,7 +139,7 @@ export class FaultCases {
     return sizes.findLastIndex((_, write) => sizeAfter(write) <= from);
   }
 
-  /** Ends the process at an operation on files, and in odd cases once more while it recovers. */
+  /** Simulates a crash at a file operation. Odd-numbered cases crash again during recovery. */
   async #crash(n: number, random: Random): Promise<CaseAnswer | undefined> {
     const at = 1 + Math.floor(n / 2);
     if (at > this.#operations) return undefined;
@@ -144,10 +147,10 @@ export class FaultCases {
     const disk = this.#stage.disk!;
     disk.crashAt(at, random.nextBelow(3) / 2);
     const done = await this.#writeAll(() => disk.hasCrashed);
-    let what = `killed at operation ${at} on files`;
+    let what = `killed at file operation ${at}`;
     if (n % 2 === 1) {
       const again = 1 + random.nextBelow(RECOVERY_OPERATIONS_MAX);
-      what += `, and again at operation ${again} after that`;
+      what += `, and again at operation ${again} of the recovery`;
       this.#stage.kill();
       disk.crashAt(again, random.nextBelow(3) / 2);
       const opened = this.#stage.open().then((engine) => engine.close());
@@ -166,7 +169,7 @@ export class FaultCases {
     this.#stage.losePower(random);
     const sure = this.#isSynced ? done.acknowledged : done.flushed;
     const after = this.#isSynced ? "acknowledged" : "flushed";
-    const what = `power lost at operation ${at} on files, write ${sure} was ${after}`;
+    const what = `power lost at file operation ${at}, after write ${sure} was ${after}`;
     return this.#judgeLeft(done, sure, what);
   }
 
@@ -180,7 +183,7 @@ export class FaultCases {
 
   async #loseRecorded({ files, sure, what }: RecordedLoss): Promise<CaseAnswer> {
     this.#stage.lay(files);
-    // Any of the writes after the last sync may have reached the disk, not only the first ones.
+    // Any subset of the writes after the last sync may have reached the disk, not only a prefix.
     const possible = this.#states[sure]!.map((write, key) => [
       write,
       ...this.#states.slice(sure + 1).map((state) => state[key]!),
@@ -190,13 +193,13 @@ export class FaultCases {
     return answer(verdict, what);
   }
 
-  /** The disk is full for a while. */
+  /** Makes the disk run out of space until a randomly chosen write. */
   #starve(random: Random): Promise<CaseAnswer> {
     const roomBytes = random.nextBelow(20_000);
     const freedAt = random.nextBelow(WRITES);
     return this.#writeInNeed(
       random,
-      `${roomBytes} bytes of room until write ${freedAt}`,
+      `${roomBytes} bytes of free space until write ${freedAt}`,
       (disk, n) => {
         if (n === 0) disk.capacityBytes = roomBytes + usedBytes(this.#stage.files());
         if (n === freedAt) disk.capacityBytes = Number.POSITIVE_INFINITY;
@@ -204,12 +207,12 @@ export class FaultCases {
     );
   }
 
-  /** A few operations on files fail, of which each has no effect, or a part of it. */
+  /** Makes a few file operations fail. Each failed operation has no effect or a partial effect. */
   #fail(random: Random): Promise<CaseAnswer> {
     const kinds = [undefined, "write", "sync", "read", "rename"] as const;
     const only = kinds[random.nextBelow(kinds.length)];
     const first = random.nextBelow(WRITES);
-    const what = `EIO for ${only ?? "an operation"} from write ${first} on`;
+    const what = `EIO for ${only ?? "any operation"} starting at write ${first}`;
     return this.#writeInNeed(random, what, (disk, n) => {
       if (n < first || n > first + 2) return;
       const writtenShare = random.nextBelow(3) / 2;
@@ -226,34 +229,35 @@ export class FaultCases {
     const engine = await this.#stage.open();
     const disk = this.#stage.disk!;
     const need = await writeInNeed(engine, (n) => hurt(disk, n));
-    // A close that has succeeded has synced everything, and so has each write at these levels.
+    // Simulate a power loss only if all data must be durable: after a successful close, or at a
+    // durability that syncs every write.
     if (need.isClosed || this.#isSynced) this.#stage.losePower(random);
     else this.#stage.kill();
     disk.capacityBytes = Number.POSITIVE_INFINITY;
     return this.#judgeNeed(need, what);
   }
 
-  /** Opens the store once more, with all faults over: nothing may be lost. */
+  /** Reopens the store after all faults have been removed, and checks that nothing was lost. */
   async #judgeNeed({ possible, open }: Need, what: string): Promise<CaseAnswer> {
     const again = await this.#openAndJudge((opened) => judgePossible(opened, possible));
     const isLie = ({ outcome }: Verdict) => outcome !== "recovered" && outcome !== "detected";
     if (isLie(open)) return answer(open, what);
-    const after = `${what}, opened again`;
+    const after = `${what}, then reopened`;
     if (again.outcome === "detected") return answer({ ...again, outcome: "missingKey" }, after);
     return answer(again, after);
   }
 
-  /** Judges the store that another process has left. */
+  /** Checks a store that another process has left behind. */
   judgeLeft({ dir, what, ...left }: LeftStore): Promise<CaseAnswer> {
     this.#stage.lay(readFiles(dir));
     if ("need" in left) return this.#judgeNeed(left.need, what);
     const { acknowledged } = left;
-    // One more write may be there.
+    // One more write may have been applied without being acknowledged.
     const done = { asked: acknowledged + 1, acknowledged, flushed: 0 };
     return this.#judgeLeft(done, acknowledged, what);
   }
 
-  /** All lives from an empty store on, until the disk ends the process. */
+  /** Runs all write cycles, starting from an empty store, until the simulated disk crashes. */
   async #writeAll(isOver: () => boolean): Promise<Done> {
     const done = { asked: 0, acknowledged: 0, flushed: 0 };
     try {
@@ -284,20 +288,23 @@ export class FaultCases {
       await engine.put(LATER_KEY, LATER_VALUE);
       return found;
     });
-    // A write after the recovery must not end up behind the rest of a torn one.
+    // Check that a write made after recovery survives: it must not be appended after the remains of
+    // a torn write.
     const next = await this.#openAndJudge(async (engine) => {
       const value = await engine.get(LATER_KEY);
       const isThere = value !== undefined && Buffer.compare(value, LATER_VALUE) === 0;
-      return isThere ? { outcome: "recovered" } : { outcome: "missingKey", seen: "a later write" };
+      return isThere
+        ? { outcome: "recovered" }
+        : { outcome: "missingKey", seen: "a write made after the recovery is missing" };
     });
     const isFine = ["recovered", "prefix"].includes(verdict.outcome);
     if (isFine && next.outcome !== "recovered") {
-      const after = `${what}, and opened once more`;
+      const after = `${what}, then reopened a second time`;
       return answer({ ...next, outcome: "missingKey" }, after);
     }
-    // A write without an acknowledgement may be there or not.
+    // An unacknowledged write may or may not be present.
     if (verdict.outcome === "prefix") return answer({ outcome: "recovered" }, what);
-    // Nothing was damaged: a store that does not open has lost everything.
+    // No file was damaged, so a store that refuses to open counts as having lost its data.
     if (verdict.outcome === "detected") return answer({ ...verdict, outcome: "missingKey" }, what);
     return answer(verdict, what);
   }
@@ -310,7 +317,7 @@ export class FaultCases {
       return detected(error);
     }
     const verdict = await judge(engine);
-    // An error of `close` is not an answer to a reader.
+    // Ignore errors from `close`: the check covers only what reads return.
     await engine.close().catch(() => {});
     return verdict;
   }
@@ -321,6 +328,7 @@ function usedBytes(files: Files): number {
 }
 
 interface Done {
+  /** The last write that was issued, whether or not it was acknowledged. */
   asked: number;
   acknowledged: number;
   /** The last write that a flush or a close has covered. */
@@ -331,14 +339,18 @@ function answer({ outcome, seen, isInvented = false }: Verdict, what: string): C
   return { outcome, what: seen === undefined ? what : `${what}: ${seen}`, isInvented };
 }
 
-/** Our engines make room for more records, which is zeros. Records end at multiples of 4. */
+/**
+ * Returns the size of a file without the zeros that our engines preallocate. Records end at
+ * multiples of 4 bytes.
+ */
 function dataBytesOf(bytes: Uint8Array): number {
   const last = bytes.findLastIndex((byte) => byte !== 0);
   return Math.min(bytes.length, 4 * Math.ceil((last + 1) / 4));
 }
 
 async function prepareStore(stage: Stage): Promise<Prepared> {
-  // Only they run on a disk in memory. Zeros of others may be data.
+  // Only our own engines run on the in-memory disk. In the files of other engines, trailing zeros
+  // may be data.
   const sizeOf = stage.disk === undefined ? ({ length }: Uint8Array) => length : dataBytesOf;
   const sizes: ReadonlyMap<string, number>[] = [new Map()];
   let [before, now, older]: Files[] = [new Map(), new Map(), new Map()];

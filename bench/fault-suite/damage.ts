@@ -1,17 +1,17 @@
-// The kinds of damage to the files of a closed store, and their cases by number.
+// The ways in which the files of a closed store can be damaged, and the numbering of their cases.
 
 import type { RandomLike } from "../../engines/storage/memory-file.ts";
 
-/** Contents by path below the folder of the store. */
+/** File contents, keyed by path relative to the store's directory. */
 export type Files = ReadonlyMap<string, Uint8Array>;
 
 export interface Damage {
   readonly file: string;
-  /** The first byte that is wrong. */
+  /** Offset of the first damaged byte. */
   readonly from: number;
-  /** The end of what is wrong; the bytes behind it are as they were. */
+  /** End of the damaged range, exclusive. The bytes after it are unchanged. */
   readonly to: number;
-  /** The change to the file, such as "cut to 17 of 300". */
+  /** Describes the change to the file, such as "truncated to 17 of 300 bytes". */
   readonly what: string;
   readonly files: Files;
 }
@@ -21,16 +21,19 @@ const BLOCK_BYTES = 512;
 interface Place {
   readonly name: string;
   readonly bytes: Uint8Array;
-  /** Which of the possible cases of the file. */
+  /** Index of the case among those that are possible for this file. */
   readonly nth: number;
   readonly random: RandomLike;
-  /** The same file at an earlier moment, if it was there. */
+  /** An earlier version of the same file, if there is one. */
   readonly older: Uint8Array | undefined;
 }
 
 type Change = Pick<Damage, "from" | "to" | "what"> & { readonly bytes: Uint8Array | undefined };
 
-/** How many cases a file has, and each of them; undefined if one would change nothing. */
+/**
+ * Counts the cases for a file, and applies one of them. `change` returns undefined if the case
+ * would change nothing.
+ */
 interface DamageKind {
   readonly countOf: (bytes: Uint8Array) => number;
   readonly change: (place: Place) => Change | undefined;
@@ -58,14 +61,14 @@ export const DAMAGES = {
     change: ({ bytes, nth, random }) => {
       const changed = bytes.slice();
       changed[nth]! ^= 1 + random.nextBelow(255);
-      const what = `byte ${nth} of ${bytes.length} is ${changed[nth]}, not ${bytes[nth]}`;
+      const what = `byte ${nth} of ${bytes.length} changed from ${bytes[nth]} to ${changed[nth]}`;
       return { from: nth, to: nth + 1, what, bytes: changed };
     },
   },
   "cut file": {
     countOf: (bytes) => bytes.length,
     change: ({ bytes, nth }) => {
-      const what = `cut to ${nth} of ${bytes.length}`;
+      const what = `truncated to ${nth} of ${bytes.length} bytes`;
       return { from: nth, to: bytes.length, what, bytes: bytes.subarray(0, nth) };
     },
   },
@@ -78,7 +81,7 @@ export const DAMAGES = {
       changed.set(second, from);
       changed.set(bytes.subarray(from, from + BLOCK_BYTES), from + second.length);
       if (Buffer.compare(changed, bytes) === 0) return undefined;
-      const what = `the blocks at ${from} and behind it are swapped`;
+      const what = `the block at byte ${from} was swapped with the next block`;
       return { from, to: from + BLOCK_BYTES + second.length, what, bytes: changed };
     },
   },
@@ -92,25 +95,25 @@ export const DAMAGES = {
       const { bytes, nth } = place;
       const before = bytes.slice(nth * BLOCK_BYTES, (nth + 1) * BLOCK_BYTES);
       const next = { ...place, nth: nth + 1 };
-      return replaceBlock(next, "the block before once more", () => before);
+      return replaceBlock(next, "a copy of the previous block", () => before);
     },
   },
   "missing file": {
     countOf: () => 1,
-    change: ({ bytes }) => ({ from: 0, to: bytes.length, what: "is gone", bytes: undefined }),
+    change: ({ bytes }) => ({ from: 0, to: bytes.length, what: "deleted", bytes: undefined }),
   },
   "older file": {
     countOf: () => 1,
     change: ({ bytes, older }) => {
       if (older === undefined || Buffer.compare(older, bytes) === 0) return undefined;
-      return { from: 0, to: bytes.length, what: "is that of an earlier moment", bytes: older };
+      return { from: 0, to: bytes.length, what: "replaced with an earlier version", bytes: older };
     },
   },
 } as const satisfies Readonly<Record<string, DamageKind>>;
 
 export type DamageName = keyof typeof DAMAGES;
 
-/** Files of locks, which each opening makes anew. */
+/** Lock files, which are recreated each time the store is opened. */
 const LOCKS = /(?:^|\/)(?:LOCK.*|lock\.mdb|.*-shm)$/;
 
 function damageableFiles(files: Files): readonly string[] {
@@ -129,8 +132,9 @@ interface Asked {
 }
 
 /**
- * The damage number `n`, from 0 on. Small files come as often as large ones until they are
- * exhausted, and the places in a file in an order that spreads over it.
+ * Returns damage case `n`, counting from 0. Cases go round-robin over the files, so small files are
+ * damaged as often as large ones until their cases are exhausted. Within a file, consecutive cases
+ * are spread over its entire length.
  */
 export function damageOf(kind: DamageName, n: number, asked: Asked): Damage | undefined {
   const { countOf, change }: DamageKind = DAMAGES[kind];
@@ -162,7 +166,7 @@ export function damageOf(kind: DamageName, n: number, asked: Asked): Damage | un
   return undefined;
 }
 
-/** A permutation of 0 to `count` - 1 that jumps about by the golden ratio. */
+/** Maps `i` through a permutation of 0 to `count` - 1 whose stride follows the golden ratio. */
 function spread(i: number, count: number): number {
   let step = Math.max(1, Math.round(count * 0.618));
   while (divisor(step, count) !== 1) step++;

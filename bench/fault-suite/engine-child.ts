@@ -1,15 +1,16 @@
-// A process of the suite as its parent sees it. A machine that is busy may take long to start Node
-// and to load an engine, so only the silence of an engine at work is held against it.
+// The parent's handle on a child process of the fault suite. A busy machine may take a long time to
+// start Node and load an engine, so silence counts as a hang only while the engine itself is
+// running.
 
 import { type Child, HangFailure } from "../../engines/conformance/process.ts";
 import { ENGINE_WORKS, SUITE_WORKS } from "./messages.ts";
 
 export interface Limits {
-  /** For Node to start, to load an engine and to make the first store. */
+  /** Time allowed for Node to start, load the engine and create the first store. */
   readonly startMs: number;
-  /** For an engine to answer. */
+  /** Time allowed for a running engine to respond. */
   readonly hangMs: number;
-  /** Deaths and hangs after which the rest of a fault is left out. */
+  /** Number of crashes and hangs after which the remaining cases of a fault are skipped. */
   readonly failuresMax: number;
 }
 
@@ -19,7 +20,7 @@ export class EngineChild {
   readonly #child: Child;
   readonly #limits: Limits;
   #isAtWork = false;
-  /** A process that the child has watched by strace, and that would outlive it. */
+  /** A process that the child runs under strace, and that would otherwise outlive it. */
   #watchedPid: number | undefined;
 
   constructor(child: Child, limits: Limits) {
@@ -27,20 +28,26 @@ export class EngineChild {
     this.#limits = limits;
   }
 
-  /** All that it has said so far, without who works. */
+  /**
+   * All lines that the child has printed so far, except the status lines that report whether the
+   * suite or the engine is running.
+   */
   get answers(): readonly string[] {
     return this.#child.lines.filter((line) => workerIn(line) === undefined);
   }
 
-  /** Whether the engine has got to work; else nothing that happens is its fault. */
+  /**
+   * Whether the engine is running, rather than the suite's own code. Only then is a failure
+   * attributed to the engine.
+   */
   get isAtWork(): boolean {
     return this.#isAtWork;
   }
 
   /**
-   * The next line that is an answer. Throws HangFailure when the engine is silent for too long,
-   * another ConformanceFailure when the process has ended, and NotReady when the engine did not
-   * get to work.
+   * Returns the next line that is not a status line. Throws HangFailure if the engine is silent for
+   * too long, another ConformanceFailure if the process has exited, and StartTimeoutError if the
+   * engine did not start in time.
    */
   async nextAnswer(startMs = this.#limits.startMs): Promise<string> {
     for (;;) {
@@ -79,8 +86,8 @@ function workerIn(line: string) {
 
 export class NotReady extends Error {
   constructor(startMs: number) {
-    super(`it did not start and make its first store within ${startMs / 1000} s`);
-    this.name = "NotReady";
+    super(`the engine did not start and create its first store within ${startMs / 1000} s`);
+    this.name = "StartTimeoutError";
   }
 }
 

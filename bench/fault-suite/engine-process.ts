@@ -1,5 +1,6 @@
-// The process of one engine in the fault suite: it tries cases for its parent (suite.ts), or writes
-// until it is killed. A damaged store may end it, or make it hang.
+// The child process that runs one engine in the fault suite. It runs cases for its parent
+// (suite.ts), or writes until it is killed. It is a separate process because a damaged store may
+// crash it or make it hang.
 
 import fs from "node:fs";
 import { createInterface } from "node:readline";
@@ -24,7 +25,8 @@ import { applyWrite } from "./writes.ts";
 async function tryCases(asked: EngineTask): Promise<void> {
   const { task: _, specifier, ...task } = asked;
   const module = await loadEngine(specifier);
-  // Beside the folder of this process, since the one after it shall not have to record again.
+  // The recording is stored next to this process's directory, not inside it, so that a replacement
+  // process can reuse it.
   const record: Recorder = (recorded, name, start) => {
     const dir = `${task.dir}-${name}`;
     const watched = JSON.stringify({ ...asked, task: recorded, dir });
@@ -58,7 +60,10 @@ function sayAnswer(answer: EngineAnswer): void {
   say(JSON.stringify(answer));
 }
 
-/** Tells of each write that is acknowledged. The parent kills this process long before the end. */
+/**
+ * Prints the number of each acknowledged write. The parent kills this process long before the loop
+ * ends.
+ */
 async function writeOn(task: EngineTask): Promise<void> {
   const stage = new Stage(await load(task), false);
   say(ENGINE_WORKS);
@@ -99,7 +104,10 @@ function sayWatched(): void {
   say(`${ENGINE_WORKS} by ${process.pid}`);
 }
 
-/** Loads the engine with its native part, which most load when they open their first store. */
+/**
+ * Loads the engine, including its native library, which most engines load only when they open their
+ * first store.
+ */
 async function load({ specifier, ...task }: EngineTask): Promise<StageOptions> {
   const options = { module: await loadEngine(specifier), ...task };
   const dir = `${task.dir}-first`;
@@ -111,13 +119,16 @@ async function load({ specifier, ...task }: EngineTask): Promise<StageOptions> {
 const TASKS = {
   try: tryCases,
   write: writeOn,
+  // Runs all write cycles under strace, to record their system calls.
   live: liveOnce,
   recover,
+  // Runs one write cycle while the disk is full or failing.
   "write in need": writeOnce,
 } as const satisfies Readonly<Record<EngineTask["task"], unknown>>;
 
 answerToOwnName();
-// Ctrl-C in a terminal reaches this process too; its end would look like a crash of the engine.
+// Ctrl-C in a terminal also reaches this process. Ignore it, because exiting would look like an
+// engine crash.
 process.on("SIGINT", () => {});
 const task = JSON.parse(process.argv[2]!) as EngineTask;
 await TASKS[task.task](task);

@@ -1,9 +1,13 @@
-// Which data centre a client is in.
+// Assigns clients to data centres.
 
-/** Name of the data centre in clusters with a single one. */
+/** Name of the data centre in a cluster that has only one. */
 export const CENTRE = "dc1";
 
-/** Selects the element for a client. @param each one element per data centre with clients. */
+/**
+ * Returns the element for a client's data centre. Clients are assigned round-robin.
+ *
+ * @param perCentre one element for each data centre that has clients
+ */
 export function atSeat<T>(each: readonly T[], client: number): T {
   return each[client % each.length]!;
 }

@@ -1,7 +1,8 @@
-// Finds changes of the level in a series: E-divisive (Matteson and James 2014) with the two passes
-// and the t-test of Hunter (Fleming et al. 2023), as in Apache Otava.
+// Detects change points, where the mean (the "level") of a series shifts: E-divisive (Matteson and
+// James 2014) with the two passes and the t-test of Hunter (Fleming et al. 2023), as in Apache
+// Otava.
 //
-// 1. Outliers are left out (outliers.ts), which Otava does not do.
+// 1. Outliers are removed (outliers.ts), which Otava does not do.
 // 2. A window slides over the series by half its length. The split with the greatest distance
 //    between its sides is tested, then the greatest within the parts, until one fails. This pass is
 //    lenient, so that a change is not lost because another hides it.
@@ -14,13 +15,13 @@ import { findOutliers } from "./outliers.ts";
 export interface ChangePointSettings {
   /** Number of values per window of the first pass. */
   readonly windowLength: number;
-  /** Largest p at which a change counts. */
+  /** Largest p-value at which a change is significant. */
   readonly maxP: number;
-  /** Smallest change that counts, relative to the level. */
+  /** Smallest change that is reported, as a fraction of the level. */
   readonly minMagnitude: number;
   /** Minimum number of values per level, so that a single spike is not a new level. */
   readonly minSegment: number;
-  /** Reproduces Apache Otava 0.8 for comparisons; see `judge` and `merge`. */
+  /** Reproduces Apache Otava 0.8 for comparisons; see `testSplit` and `mergeSegments`. */
   readonly likeOtava: boolean;
   /** Whether outliers count as values of their level, as they do for Otava. Default: false. */
   readonly keepsOutliers?: boolean;
@@ -43,9 +44,9 @@ export interface ChangePoint {
 }
 
 interface SeriesChanges {
-  /** Their means and p are those of the values without the outliers. */
+  /** The change points. Their means and p-values are computed without the outliers. */
   readonly points: ChangePoint[];
-  /** Indexes of the values that were left out, in ascending order. */
+  /** Indexes of the removed outliers, in ascending order. */
   readonly outliers: number[];
 }
 
@@ -111,7 +112,10 @@ function splitWindow(
   return bounds.slice(1, -1);
 }
 
-/** Index of the part with the clearest split; -1 when none can be split. */
+/**
+ * Returns the index of the segment whose split has the greatest distance, or -1 if no segment can
+ * be split.
+ */
 function farthest(splits: readonly (Split | undefined)[]): number {
   let best = -1;
   for (const [part, split] of splits.entries()) {
@@ -123,9 +127,10 @@ function farthest(splits: readonly (Split | undefined)[]): number {
 }
 
 /**
- * The split of `from..to` whose left side is farthest from the values after it, up to any `last`:
- * twice the mean distance between the sides, minus those within them, weighted by size. The sums
- * over pairs are updated incrementally, so the time is quadratic in the length.
+ * Finds the split of `from..to` that maximises the energy distance between the values before it and
+ * the values after it, up to any end `last`. That distance is twice the mean distance between the
+ * two sides minus the mean distances within them, weighted by size. The sums over pairs are updated
+ * incrementally, so the time is quadratic in the length.
  */
 function bestSplit(
   values: readonly number[],
@@ -133,7 +138,7 @@ function bestSplit(
   to: number,
   minSegment: number,
 ): Split | undefined {
-  /** Sums of the distances between pairs within from..i; below, within i..last. */
+  /** Sums of pairwise distances: `withinLeft` covers from..i, and `withinRight` covers i..last. */
   const withinLeft = new Float64Array(to - from + 1);
   const withinRight = new Float64Array(to - from + 1);
   let best: Split | undefined;
@@ -190,7 +195,8 @@ function weakest(
   bounds: readonly number[],
   { maxP, minMagnitude, minSegment }: ChangePointSettings,
 ): number {
-  // Points of two windows may be close together; a short segment is not a level, whatever p is.
+  // Points found in different windows may be close together. A segment that is too short is not a
+  // level, whatever its p-value.
   const doubts = points.map(({ p }, i) => {
     const shorter = Math.min(bounds[i + 1]! - bounds[i]!, bounds[i + 2]! - bounds[i + 1]!);
     return shorter < minSegment ? 1 + p : p;
@@ -202,15 +208,18 @@ function weakest(
   return magnitude <= minMagnitude ? magnitudes.indexOf(magnitude) : -1;
 }
 
-/** The change relative to the smaller level, so that a rise and the equal fall weigh the same. */
+/**
+ * Returns the change relative to the smaller level, so that a rise and its reversal have the same
+ * magnitude.
+ */
 function magnitudeOf({ meanBefore, meanAfter }: ChangePoint): number {
   const part = (from: number, to: number) => (from === 0 ? 0 : Math.abs(to / from - 1));
   return Math.max(part(meanBefore, meanAfter), part(meanAfter, meanBefore));
 }
 
 /**
- * Student's t-test of both sides. Otava uses the standard deviation of a population instead of a
- * sample, which makes p too small, especially for short sides.
+ * Compares the two sides of a split with Student's t-test. Otava uses the standard deviation of a
+ * population instead of a sample, which makes p too small, especially for short sides.
  */
 function judge(
   values: readonly number[],
@@ -232,6 +241,7 @@ function judge(
   return { index, p, meanBefore: left.mean, meanAfter: right.mean };
 }
 
+/** Returns the mean of `from..to`, and the sum of the squared deviations from it. */
 function spread(values: readonly number[], from: number, to: number) {
   let sum = 0;
   for (let i = from; i < to; i++) sum += values[i]!;
@@ -241,18 +251,18 @@ function spread(values: readonly number[], from: number, to: number) {
   return { mean, squares };
 }
 
-/** Confidence of the range of places. */
+/** Confidence level of the range that `estimateChangeRange` returns. */
 const CONFIDENCE = 0.95;
 
 /**
- * Range of likely places of a change, given the noise: the first and the last index at which the
- * new level may begin.
+ * Estimates where a change may have happened, given the noise. Returns the first and the last index
+ * at which the new level may begin.
  *
- * With normal noise of constant size, the likelihood of a place is the remaining variance around
- * the levels on its two sides, to a negative power of half the degrees of freedom (Smith,
- * Biometrika 1975). The range covers all places that the others need to reach CONFIDENCE.
+ * With normal noise of constant variance, the likelihood of a position is the residual variance
+ * around the means of its two sides, raised to minus half the degrees of freedom (Smith, Biometrika
+ * 1975). The range spans the most likely positions whose probabilities add up to CONFIDENCE.
  *
- * @param values two levels, with the change found at `index`
+ * @param values a series with two levels, whose change was detected at `index`
  */
 export function likelyPlaces(values: readonly number[], index: number): [number, number] {
   const spreads = values.map((_, place) => {

@@ -9,7 +9,7 @@ export interface ClockCost {
   readonly stepNs: number;
 }
 
-/** Calibrates a clock in about 5 ms; the fastest of several rounds counts. */
+/** Calibrates a clock in about 5 ms, using the fastest of several rounds. */
 export function measureClock(clock: Clock = systemClock): ClockCost {
   const rounds = 20;
   const readings = 5_000;
@@ -35,9 +35,11 @@ function round(ns: number): number {
   return Math.round(ns * 10) / 10;
 }
 
-/** Maximum number of readings that a SparseClock answers from memory. */
+/** Maximum number of consecutive calls for which a SparseClock returns the same cached time. */
 const STRIDE_MAX = 64;
-/** Once its answer was stale by this many nanoseconds, a SparseClock reads the time every time. */
+/**
+ * If its cached time was stale by more than this, a SparseClock goes back to reading on every call.
+ */
 const STALE_NS = 1e6;
 
 /**

@@ -1,19 +1,20 @@
-// Closed loop: each logical client sends its next operation when the last one was answered, at once
-// or after a pause.
+// Closed loop: each logical client sends its next operation when the previous one has completed,
+// either immediately or after a think time.
 //
 // Steps of a round, for the clients that are ready:
 //  1. Generate every operation.
 //  2. Send them one after the other. The clock is read once before the first and once after each:
 //     nothing lies between two sends, so the end of one is the beginning of the next.
-//  3. Record immediate answers, and make those clients ready again, or let them pause.
-//  4. If clients still wait, let the microtasks run (a store that groups the writes of a turn works
-//     there), and then, if necessary, the event loop.
+//  3. Record the operations that completed synchronously, and make those clients ready again, or
+//     let them pause.
+//  4. If clients still wait, let the microtasks run (a store that groups the writes of an
+//     event-loop tick commits them there), and then, if necessary, the event loop.
 //
 // So the store is never charged for generating keys or recording latencies. A single client needs
 // no rounds, and reads the clock twice per operation.
 //
-// I1. A client is ready, waits for a promise, sleeps before a retry or its next operation, or has
-//     no operations left.
+// Invariant: a client is ready, waits for a promise, sleeps before a retry or its next operation,
+//     or has no operations left.
 
 import assert from "node:assert/strict";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -40,7 +41,7 @@ export class ClosedLoop implements OperationLoop {
   readonly #sentNs: Float64Array;
   readonly #doneNs: Float64Array;
   readonly #answers: Int8Array;
-  /** Marks clients that send their current operation again. */
+  /** Set for clients that are retrying their current operation. */
   readonly #retrying: Uint8Array;
   /** The first `#readyCount` clients are ready; a round takes them all and fills `#spare`. */
   #ready: Int32Array;
@@ -57,7 +58,7 @@ export class ClosedLoop implements OperationLoop {
 
   constructor(options: LoopOptions) {
     const count = options.clients.length;
-    assert(count > 0 && options.quotas.length === count, "one quota a client");
+    assert(count > 0 && options.quotas.length === count, "each client must have exactly one quota");
     this.#clock = options.clock;
     this.#target = options.target;
     this.#recorder = options.recorder;
@@ -112,7 +113,7 @@ export class ClosedLoop implements OperationLoop {
     }
   };
 
-  /** Runs rounds until a client waits, the slice ends, or no client is ready. */
+  /** Runs rounds until a client has to wait, the time slice ends, or no client is ready. */
   #rounds(): void {
     const single = this.#clients.length === 1;
     // Checked before each send too: a promise settled since the last round may have been fatal, and
@@ -146,7 +147,7 @@ export class ClosedLoop implements OperationLoop {
     const recorder = this.#recorder;
     const client = this.#clients[0]!;
     const operation = this.#operations[0]!;
-    // So `#conclude` has every answer if there is a pause after it.
+    // With a think time, every operation must go through `#conclude`, which starts the pause.
     const finishFromKind = this.#thinkNs > 0 ? 0 : target.finishFromKind;
     const sliceEndNs = this.#turns.sliceEndNs;
     let left = this.#quotas[0]!;
@@ -290,12 +291,12 @@ export class ClosedLoop implements OperationLoop {
   };
 }
 
-/** Default nanoseconds of sending before the event loop gets its turn. */
+/** Default length of a time slice: how long the loop sends before it yields to the event loop. */
 const SLICE_NS = 4e6;
 
 /**
- * Number of microtasks that a store may need to answer within one turn of the event loop, for its
- * own chain of promises. A client that waits longer waits for the disk or the network.
+ * Number of microtask rounds that a store's own promise chain may need to respond within one
+ * event-loop tick. A client that waits longer is waiting for the disk or the network.
  */
 const HOPS = 4;
 
@@ -303,20 +304,22 @@ interface TurnsOptions {
   readonly clock: Clock;
   readonly timer: Timer;
   readonly waiting: Waiting;
-  /** Nanoseconds of sending before the event loop gets its turn; the default is 4 ms. */
+  /** Length of a time slice, after which the loop yields to the event loop. Default: 4 ms. */
   readonly sliceNs?: number | undefined;
-  /** Sends rounds of operations, and schedules the next turn if there is to be one. */
+  /** Sends rounds of operations, and schedules the next step if there is more to do. */
   readonly run: () => void;
 }
 
 /**
- * Schedules when a closed loop continues: after microtasks, or in a new turn of the event loop.
+ * Schedules the next step of a closed loop: after the pending microtasks, or in the next event-loop
+ * tick.
  *
- * I1. `#scheduled` is true exactly while a call of `#turn` is queued or a chain of `#hop` runs.
+ * Invariants:
+ * I1. `#scheduled` is true exactly while a call of `#step` is queued or a chain of `#hop` runs.
  * I2. While operations are sent, the event loop runs at least once per slice plus one round.
  */
 class Turns {
-  /** End of the slice, after which the event loop must run. */
+  /** End of the current time slice, after which the event loop must run. */
   sliceEndNs = 0;
   readonly #clock: Clock;
   readonly #timer: Timer;
@@ -334,13 +337,13 @@ class Turns {
     this.#sliceNs = options.sliceNs ?? SLICE_NS;
   }
 
-  /** Begins a slice and a turn immediately. */
+  /** Begins a new time slice and runs a step immediately. */
   readonly begin = (): void => {
     this.sliceEndNs = this.#clock.now() + this.#sliceNs;
     this.#turn();
   };
 
-  /** Schedules a turn after the other batches that settle in this turn of the microtasks. */
+  /** Schedules a step after the other batches that settle in this round of microtasks. */
   wake(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
@@ -348,16 +351,16 @@ class Turns {
     else this.#timer.microtask(this.#turn);
   }
 
-  /** Schedules a turn after the event loop has run. */
+  /** Schedules a step after the event loop has run. */
   yieldToEventLoop(): void {
-    assert(!this.#scheduled, "I1: two turns are queued");
+    assert(!this.#scheduled, "a step is already queued (invariant I1)");
     this.#scheduled = true;
     this.#timer.nextTurn(this.begin);
   }
 
-  /** Schedules a turn as soon as no client waits, or after the event loop has run. */
+  /** Schedules a step as soon as no client is waiting, or else after the event loop has run. */
   letMicrotasksRun(): void {
-    assert(!this.#scheduled, "I1: two turns are queued");
+    assert(!this.#scheduled, "a step is already queued (invariant I1)");
     this.#scheduled = true;
     this.#hopsLeft = HOPS;
     this.#timer.microtask(this.#hop);

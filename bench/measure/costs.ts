@@ -1,18 +1,19 @@
-// Measures what a part of a run cost this machine: processor time, memory, and bytes to and from
-// the device. The figures are those of the whole process: the store with all its threads, and the
-// harness.
+// Measures the resources that a part of a run used on this machine: CPU time, memory, and bytes
+// read from and written to the storage device. The values cover the whole process: the store with
+// all its threads, and the harness.
 //
-//  - Memory is what /proc/self/status tells: anonymous memory (RssAnon), and pages that are shared
-//    with files or other processes (RssFile and RssShmem, together SHR in `top`). The file that
-//    lmdb maps is among the shared ones, and so is the program of Node itself.
-//  - Device bytes are those of /proc/self/io, where the kernel counts whole pages. A write counts
-//    when it changes a page in memory that was clean, although the device gets it later. If the
-//    file is deleted before that, the device never does, and the kernel says so in another figure,
-//    which we subtract: leveldb at `os` deletes up to half of what it wrote that early.
-//  - File systems keep files in blocks of many pages, and the kernel counts a whole block when one
-//    page of it changes. So written bytes are at most those that went through write calls, and one
-//    page more for each call. What our own engines write through a mapping is among the calls
-//    (mapped-tail.ts); what others write so is not.
+// - Memory comes from /proc/self/status: anonymous memory (RssAnon), and pages that are shared with
+//   files or other processes (RssFile and RssShmem, together SHR in `top`). The shared pages
+//   include the file that lmdb maps, and the Node executable itself.
+// - Device bytes come from /proc/self/io, where the kernel counts complete pages. A write is
+//   counted when it dirties a clean page, although the page reaches the device later. If the file
+//   is deleted first, the page is never written, and the kernel reports it in
+//   `cancelled_write_bytes`, which we subtract: at durability `os`, leveldb deletes up to half of
+//   its writes that early.
+// - File systems cache files in blocks of many pages, and the kernel counts the entire block when
+//   one of its pages changes. Written bytes are therefore capped at the bytes passed to write
+//   calls, plus one page per call. The memory-mapped writes of our own engines are included in
+//   those calls (mapped-tail.ts); the memory-mapped writes of other engines are not.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
@@ -22,17 +23,20 @@ import type { Row } from "../../reports/model/result.ts";
 export interface Costs {
   /** Processor time of the process with all its threads, user and system, in nanoseconds. */
   readonly cpuNs: number;
-  /** Largest anonymous and shared memory seen, in bytes; absent where the system does not tell. */
+  /** Peak anonymous and shared memory in bytes; absent if the system does not report them. */
   readonly peakAnonymousBytes?: number;
   readonly peakSharedBytes?: number;
-  /** Bytes that the process caused to be read from and written to the device, where it tells. */
+  /**
+   * Bytes that the process caused to be read from and written to the device, if the system reports
+   * them.
+   */
   readonly deviceBytesRead?: number;
   readonly deviceBytesWritten?: number;
-  /** The device figures come from this file: "/proc/self/io". */
+  /** The file that the device bytes were read from: "/proc/self/io". */
   readonly deviceSource?: string;
 }
 
-/** The system tells these figures of a process, in files like those of /proc/self. */
+/** Access to the resource counters of a process: its CPU time, and its files under /proc/self. */
 export interface ProcessAccounts {
   /** User and system time in microseconds, as `process.cpuUsage` returns them. */
   cpuUsage(): { readonly user: number; readonly system: number };
@@ -42,7 +46,7 @@ export interface ProcessAccounts {
 const MEMORY = "/proc/self/status";
 const DEVICE = "/proc/self/io";
 
-/** Those of this process, with all that this thread has written. */
+/** The counters of this process, including the memory-mapped writes of this thread. */
 export const ownAccounts: ProcessAccounts = {
   cpuUsage: () => process.cpuUsage(),
   files: {
@@ -58,11 +62,11 @@ const PAGE_BYTES = 4096;
 interface DeviceBytes {
   readonly read: number;
   readonly written: number;
-  /** Upper limit for the written bytes; undefined where the system does not tell. */
+  /** Upper bound for the written bytes; undefined if the system does not report write calls. */
   readonly most: number | undefined;
 }
 
-/** Measures from its construction to `end`, which may be asked again and again. */
+/** Measures resource usage from its construction until `end`, which may be called repeatedly. */
 export class CostMeter {
   readonly #accounts: ProcessAccounts;
   readonly #cpuFromNs: number;
@@ -77,7 +81,7 @@ export class CostMeter {
     this.#cpuFromNs = this.#cpuNs();
   }
 
-  /** Looks for a new peak of memory. Call it about ten times a second: it takes some 30 µs. */
+  /** Updates the peak memory. Call it about ten times per second; it takes about 30 µs. */
   sample(): void {
     const memory = parseMemory(this.#read(MEMORY));
     if (memory === undefined) return;
@@ -115,7 +119,7 @@ export class CostMeter {
     return { read, written: written - cancelled, most };
   }
 
-  /** Undefined where there is no such file, as on macOS, or it may not be read. */
+  /** Returns undefined if the file does not exist, as on macOS, or is not readable. */
   #read(path: string): string | undefined {
     try {
       return new TextDecoder().decode(this.#accounts.files.readFileSync(path));
@@ -130,7 +134,9 @@ export interface ResidentMemory {
   readonly sharedBytes: number;
 }
 
-/** Parses /proc/PID/status. A process that has exited has no memory there. */
+/**
+ * Parses /proc/PID/status. Returns undefined if it has no memory fields, as for an exited process.
+ */
 export function parseMemory(status: string | undefined): ResidentMemory | undefined {
   const anonymous = numberOf(status, "RssAnon");
   const file = numberOf(status, "RssFile");
@@ -144,25 +150,26 @@ function deviceCosts(from: DeviceBytes | undefined, to: DeviceBytes | undefined)
   const most = to.most === undefined ? Number.POSITIVE_INFINITY : to.most - (from.most ?? 0);
   return {
     deviceBytesRead: to.read - from.read,
-    // A part takes back what earlier ones wrote and it deletes, as later ones will with this one's.
-    // In a long part both are small, since the kernel writes everything out within half a minute.
+    // Deleting a file cancels writes made before this measurement, just as later deletes cancel
+    // writes made during it. In a long measurement both errors are small, because the kernel writes
+    // dirty pages back within half a minute.
     deviceBytesWritten: Math.max(0, Math.min(most, to.written - from.written)),
     deviceSource: DEVICE,
   };
 }
 
-/** The number after a name at the start of a line. */
+/** Parses the number in a line of the form "name: 123". */
 function numberOf(text: string | undefined, name: string): number | undefined {
   const match = new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(text ?? "");
   return match === null ? undefined : Number(match[1]);
 }
 
-/** The costs of a row, which also have the bytes that users wrote. */
+/** The costs in a result row, which also include the bytes that clients wrote. */
 type RowCosts = NonNullable<Row["costs"]>;
 
 const PEAKS: readonly string[] = ["peakAnonymousBytes", "peakSharedBytes"];
 
-/** Adds up what was spent, and takes the greatest memory. */
+/** Merges costs: counters are summed, and memory peaks take the maximum. */
 export function mergeCosts(all: readonly RowCosts[]): RowCosts {
   const merged: Record<string, number | string> = {};
   for (const [name, value] of all.flatMap((costs) =>
@@ -175,7 +182,10 @@ export function mergeCosts(all: readonly RowCosts[]): RowCosts {
   return merged as unknown as RowCosts;
 }
 
-/** The part of a workload in what an engine did for several of them together. */
+/**
+ * Scales the counters, but not the memory peaks, to attribute a fraction of shared work to one
+ * workload.
+ */
 export function scaleCosts(costs: RowCosts, part: number): RowCosts {
   const scaled = Object.entries(costs).map(([name, value]) => {
     const isSpent = typeof value === "number" && !PEAKS.includes(name);

@@ -1,12 +1,12 @@
-// The intervals of a row: their length, and their form in the result.
+// Divides a measurement (one result row) into time intervals, and encodes them for the result.
 //
-// A row of 100 ms needs enough points for a line over time, and a row of an hour not too many. So
-// intervals last 100 ms in the first 2 s of a row, including warm-up, and 1 s after that. An
-// interval ends at the first beat that comes at most SLACK_NS too early. It may be shorter when the
-// warm-up, the row or a status line ends it, and longer when a store blocks the thread; each has
-// its own start and duration.
+// A run of 100 ms needs enough points for a time series, and a run of an hour must not have too
+// many. So intervals last 100 ms for the first 2 s, including the warm-up, and 1 s after that. An
+// interval ends at the first heartbeat that is at most SLACK_NS early. It may be shorter when the
+// end of the warm-up, the end of the run or a status line cuts it off, and longer when a store
+// blocks the thread, so each interval records its own start and duration.
 //
-// Encoding the histograms of an interval takes about a millisecond. Ten times per second, that
+// Encoding the histograms of an interval takes about a millisecond. Doing that ten times per second
 // would delay 1 % of the operations and so affect the 99th percentile. Intervals are therefore kept
 // raw for a while and encoded later (recorder.ts).
 
@@ -16,9 +16,9 @@ import type { Interval } from "../../reports/model/result.ts";
 
 const SHORT_NS = 1e8;
 const LONG_NS = 1e9;
-/** Intervals that start within this time after their row are short. */
+/** Intervals that start within this time of the start of the run are short. */
 const SHORT_UNTIL_NS = 2e9;
-/** A beat that is early by up to this much still ends an interval. */
+/** A heartbeat that is early by up to this much still ends an interval. */
 const SLACK_NS = 1e7;
 
 /** Whether an interval is over. All arguments are readings of the same clock. */
@@ -30,7 +30,7 @@ export function isIntervalOver(rowStartNs: number, startNs: number, nowNs: numbe
 /** The latencies of one series in an interval; the histograms are not modified afterwards. */
 export interface IntervalSeries {
   readonly name: string;
-  /** Whether the series is part of the figures over all operations. */
+  /** Whether the series is included in the overall latencies, across all operation types. */
   readonly counts: boolean;
   /** Service times, never empty. */
   readonly service: Histogram;
@@ -48,18 +48,22 @@ export interface RawInterval {
   readonly series: readonly IntervalSeries[];
 }
 
-/** An interval of one load generator, from which the interval of all of them can be made. */
+/**
+ * An interval of one load generator, with the data needed to merge it with those of other
+ * generators.
+ */
 export interface IntervalPart extends Interval {
   /**
-   * Latencies over all operations, encoded. The histograms by operation do not add up to them: the
-   * steps of a read-modify-write are among those.
+   * The encoded overall latencies. They cannot be derived by summing the per-operation histograms,
+   * which also contain the individual steps of a read-modify-write.
    */
   readonly latencies?: string;
 }
 
 /**
  * Converts an interval to its form in the result.
- * @param isPart whether it will be merged with those of other generators.
+ *
+ * @param isPart whether the interval will be merged with those of other load generators
  */
 export function encodeInterval(raw: RawInterval, isPart: boolean): IntervalPart {
   const { series, ...interval } = raw;
@@ -79,7 +83,10 @@ export function encodeInterval(raw: RawInterval, isPart: boolean): IntervalPart 
   };
 }
 
-/** The histograms by operation, in the form of the result; absent for a clock without any. */
+/**
+ * Encodes the per-operation histograms for the result. Omits service or response times if none were
+ * recorded.
+ */
 export function encodeByName(services: HistogramMap, responses: HistogramMap): Partial<Interval> {
   const max = (histogram: Histogram) => histogram.max;
   return {
@@ -94,7 +101,7 @@ export function encodeByName(services: HistogramMap, responses: HistogramMap): P
   };
 }
 
-/** Latencies over all operations, response times in open loop; undefined when there are none. */
+/** Returns the overall latencies (response times in open loop), or undefined if there are none. */
 export function allOperations({ series }: RawInterval): Histogram | undefined {
   const counted = series.filter(({ counts }) => counts);
   const all = counted.map(({ response, service }) => response ?? service);
@@ -108,14 +115,14 @@ export class HistogramMap {
     return this.#byName.size;
   }
 
-  /** Adds the counts to those of the name; the histogram itself is not kept. */
+  /** Adds the histogram's counts to the entry for `name`. The histogram itself is not retained. */
   add(name: string, histogram: Histogram): void {
     const present = this.#byName.get(name);
     if (present === undefined) this.#byName.set(name, histogram.copy());
     else present.add(histogram);
   }
 
-  /** The histogram of a name; undefined when nothing was added to it. */
+  /** Returns the histogram for `name`, or undefined if nothing was added under that name. */
   get(name: string): Histogram | undefined {
     return this.#byName.get(name);
   }
@@ -125,13 +132,13 @@ export class HistogramMap {
     return this.#byName.entries();
   }
 
-  /** What `read` says of each histogram, by name. */
+  /** Applies `read` to each histogram, and returns the results by name. */
   mapped<T>(read: (histogram: Histogram) => T): Record<string, T> {
     return Object.fromEntries([...this.#byName].map(([name, each]) => [name, read(each)]));
   }
 }
 
-/** The sum of the histograms; a single one is returned itself. */
+/** Returns the sum of the histograms. A single histogram is returned as is, not copied. */
 export function sumOf(histograms: readonly Histogram[]): Histogram {
   if (histograms.length === 1) return histograms[0]!;
   const sum = new Histogram();

@@ -10,7 +10,7 @@ export type LatencyBuckets = NonNullable<Row["latencyBuckets"]>;
 /** Upper limits in nanoseconds, inclusive, up to more than a day. */
 const BUCKET_LIMITS_NS: readonly number[] = limitsUpTo(1e14);
 
-/** The buckets of a row: its own if it has any, else those of its operations' histograms. */
+/** Returns the buckets stored in a row, or else computes them from its per-operation histograms. */
 export function latencyBuckets(row: Row): LatencyBuckets {
   if (row.latencyBuckets !== undefined) return row.latencyBuckets;
   return row.perOperation.flatMap(({ operation, serviceHistogram }) =>
@@ -20,7 +20,7 @@ export function latencyBuckets(row: Row): LatencyBuckets {
   );
 }
 
-/** A cell of the histogram belongs to the bucket that contains its middle. */
+/** Assigns each histogram cell to the bucket that contains the cell's midpoint. */
 function bucketsOf(histogram: Histogram): LatencyBuckets[number]["buckets"] {
   const buckets: LatencyBuckets[number]["buckets"] = [];
   let at = 0;

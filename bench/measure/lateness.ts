@@ -3,19 +3,19 @@
 // The rule compares the 99th percentiles of the generator's own lateness and of the response time,
 // which includes that lateness:
 //
-//  1. Up to LATENESS_SHARE_MAX of the response time, it is noise.
-//  2. More, but up to RESOLUTION_NS, is the time that a thread waits for its core on a machine with
-//     other load (on two shared cores, a thread that only reads the clock sees about 250 gaps of
-//     100 to 500 us per second). The generator kept the rate, but cannot resolve such short
-//     response times, and the row gets a note.
-//  3. Beyond both, the generator was the bottleneck: the figures are its own, and the run is
-//     invalid.
+//  1. Lateness up to LATENESS_SHARE_MAX of the response time is noise.
+//  2. Lateness above that, but within RESOLUTION_NS, is the time that a thread waits for its core
+//     on a machine with other load (on two shared cores, a thread that only reads the clock sees
+//     about 250 gaps of 100 to 500 us per second). The generator kept the rate, but cannot resolve
+//     such short response times, and the row gets a note.
+//  3. Beyond both, the generator was the bottleneck: the results describe the generator, and the
+//     run is invalid.
 //
 // A generator that sleeps is woken late when other processes use the core, like any client on that
 // machine. This is part of the response time and gets a note, but is not caused by the generator.
 //
-// The generator's own lateness is the delay of an operation if the store took no time at all. It
-// follows the recursion of a queue whose only server is the generator:
+// The generator's own lateness is the delay that an operation would have if the store took no time
+// at all. It follows the recursion of a queue whose only server is the generator:
 //
 //   work(i)     = sent(i) - max(due(i), client free, thread given back by the store)
 //   ideal(i)    = max(due(i), ideal(i - 1)) + work(i)
@@ -29,7 +29,7 @@ import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Latency } from "../../reports/model/result.ts";
 import { formatNanoseconds } from "../../reports/text/format.ts";
 
-/** Largest share of the lateness in the response time. */
+/** Largest acceptable lateness, as a fraction of the response time. */
 const LATENESS_SHARE_MAX = 0.1;
 const RESOLUTION_NS = 1e5;
 
@@ -46,7 +46,7 @@ export class Lateness {
   readonly histogram = new Histogram();
   #idealNs = 0;
 
-  /** @param couldNs the earliest time at which the generator could have started the operation. */
+  /** @param earliestNs the earliest time at which the generator could have started the operation */
   add(dueNs: number, couldNs: number, sentNs: number): void {
     this.#idealNs = Math.max(dueNs, this.#idealNs) + Math.max(0, sentNs - couldNs);
     this.histogram.record(this.#idealNs - dueNs);
@@ -61,8 +61,10 @@ export interface Generator {
 }
 
 /**
- * @param generator of an open loop; undefined in closed loop.
- * @param response over all operations; undefined when nothing was recorded.
+ * Applies the rule described at the top of this file.
+ *
+ * @param generator the lateness of an open loop; undefined in closed loop
+ * @param response the overall response times; undefined if nothing was recorded
  */
 export function judgeLateness(
   generator: Generator | undefined,
@@ -78,8 +80,8 @@ export function judgeLateness(
   if (share <= LATENESS_SHARE_MAX || workNs <= RESOLUTION_NS) {
     const late = formatNanoseconds(latenessNs.p99);
     const note =
-      `response times below about ${late} are not meaningful: the 99th percentile of the load ` +
-      "generator's own lateness, which is part of them; service times are without it";
+      `response times below about ${late} are not meaningful: that is the load generator's ` +
+      "own p99 lateness, which is included in response times but not in service times";
     return { latenessNs, invalid: false, note };
   }
   const own = formatNanoseconds(workNs);

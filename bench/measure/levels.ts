@@ -1,10 +1,11 @@
-// Whether figures had levelled off, or were still changing when the time was up.
+// Determines whether the metrics of a run had reached a steady state, or were still changing when
+// it ended.
 
 import { succeededOf } from "../../reports/analysis/latencies.ts";
 import type { Interval, Row } from "../../reports/model/result.ts";
 import { findChangePoints } from "./change-points.ts";
 
-/** A level needs this many values, so that one odd value is no change. */
+/** Minimum number of values in a level, so that a single outlier does not count as a change. */
 const SEGMENT_MIN = 3;
 const SETTINGS = {
   windowLength: 50,
@@ -14,15 +15,16 @@ const SETTINGS = {
   // Stalls within a run are the behaviour of the store, not errors of measurement.
   keepsOutliers: true,
 };
-/** Shorter intervals are the rest at the end of a run or a slice. */
+/** Shorter intervals are remainders at the end of a run or a time slice, and are ignored. */
 const INTERVAL_MS_MIN = 80;
 
-/** Figures by time, and the change, as a part of 1, from which on one counts. */
+/** The values of one metric over time. The name is stored in results; "rate" is the throughput. */
 export interface Levels {
   readonly name: "rate" | "p99 latency" | "size on disk" | "compaction debt";
   readonly values: readonly number[];
 }
 
+/** Smallest relative change of each metric that counts as a change of level. */
 const CHANGES_FROM: Readonly<Record<Levels["name"], number>> = {
   rate: 0.1,
   "p99 latency": 0.3,
@@ -30,7 +32,7 @@ const CHANGES_FROM: Readonly<Record<Levels["name"], number>> = {
   "compaction debt": 0.3,
 };
 
-/** Names the figures whose last change of level is in the second half of the time. */
+/** Returns the names of the metrics that have a change point in the second half of the run. */
 export function stillChanging(figures: readonly Levels[]): string[] {
   const changing = figures.filter(({ name, values }) => {
     if (!isEnough(values)) return false;
@@ -40,7 +42,7 @@ export function stillChanging(figures: readonly Levels[]): string[] {
   return changing.map(({ name }) => name);
 }
 
-/** Whether there are enough values to tell a level from the next. */
+/** Whether there are enough values to distinguish two levels. */
 export function isEnough(values: readonly number[]): boolean {
   return values.length >= 2 * SEGMENT_MIN;
 }
@@ -49,7 +51,10 @@ export function isWhole({ durationMs, warmup }: Interval): boolean {
   return !warmup && durationMs >= INTERVAL_MS_MIN;
 }
 
-/** Undefined if the run was too short to tell. */
+/**
+ * Reports whether the run reached a steady state. Returns no fields if the run was too short to
+ * decide.
+ */
 export function steadinessOf({
   intervals,
   samples = [],

@@ -1,5 +1,5 @@
-// Loads the records of a workload into an engine. Nothing of it is measured, so it writes in
-// batches, which are several times as fast as single puts.
+// Loads the records of a workload into an engine. Loading is not measured, so the records are
+// written in batches, which are several times as fast as single puts.
 
 import { WriteBatch } from "../../engines/batch.ts";
 import type { RunOptions } from "./phase.ts";
@@ -7,10 +7,10 @@ import { newOperation } from "./target.ts";
 
 const BATCH_RECORDS = 500;
 const BATCH_BYTES = 1 << 20;
-/** Nanoseconds between reports of progress, which also let the event loop run. */
+/** Nanoseconds between progress reports. The event loop also runs at each report. */
 const REPORT_NS = 1e8;
 
-/** Returns the bytes of keys and values. Ends early when the signal is aborted. */
+/** Returns the total bytes of the loaded keys and values. Stops early if the signal is aborted. */
 export async function loadInBatches({
   engine,
   workload,

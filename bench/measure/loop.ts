@@ -1,5 +1,5 @@
-// Shared parts of the schedulers: options, the division of operations among logical clients, and
-// waiting clients.
+// Code shared by the closed and the open loop: their options, the division of operations among
+// logical clients, and the tracking of waiting clients.
 
 import assert from "node:assert/strict";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -14,29 +14,31 @@ export interface LoopOptions {
   readonly target: Target;
   readonly recorder: Recorder;
   readonly clients: readonly WorkloadClient[];
-  /** Number of operations per client; Infinity until the loop is stopped. */
+  /** Number of operations per client; Infinity to run until the loop is stopped. */
   readonly quotas: readonly number[];
-  /** Gives a client its next operations instead, 0 when none are left. */
+  /**
+   * Replaces `quotas`: returns how many more operations a client may send, or 0 if none are left.
+   */
   readonly take?: (() => number) | undefined;
   /** Nanoseconds of sending before a closed loop yields to the event loop; the default is 4 ms. */
   readonly sliceNs?: number | undefined;
-  /** Pause of a client in closed loop before its next operation; the default is none. */
+  /** Think time of a closed-loop client before its next operation. Default: 0. */
   readonly thinkNs?: number;
 }
 
 /** A scheduler that drives the clients. */
 export interface OperationLoop {
-  /** Resolves when all operations are answered; rejects with `target.fatal`. */
+  /** Resolves when all operations have completed; rejects with `target.fatal`. */
   run(): Promise<void>;
-  /** Sends no new operations; `run` resolves when the current ones are answered. */
+  /** Stops sending new operations; `run` resolves when those in flight have completed. */
   stop(): void;
-  /** Number of answered operations, without retries. */
+  /** Number of completed operations, not counting retries. */
   readonly finished: number;
-  /** Number of requests that are under way. */
+  /** Number of requests in flight. */
   readonly outstanding: number;
 }
 
-/** Divides operations among clients as equally as possible; the first ones get the remainder. */
+/** Divides operations among clients as evenly as possible; the first clients get the remainder. */
 export function shareOut(operations: number, clients: number): number[] {
   const each = Math.floor(operations / clients);
   const rest = operations % clients;
@@ -50,7 +52,7 @@ export interface SettledBatch {
   readonly count: number;
 }
 
-/** `failed` tells whether `value` is a rejection. */
+/** If `failed` is true, `value` is the reason for the rejection. */
 type OnSettled = (batch: SettledBatch, value: unknown, failed: boolean) => void;
 
 class Batch implements SettledBatch {
@@ -82,6 +84,7 @@ class Batch implements SettledBatch {
  * A group commit gives all writers of the group the same promise. Each distinct promise gets one
  * continuation, which finishes all its clients. Batches are pooled, so only `then` allocates.
  *
+ * Invariants:
  * I1. A client is in at most one batch.
  * I2. A batch is in the pool, or its promise is unsettled, or it is being passed to `onSettled`.
  * I3. `outstanding` is the sum of the clients in batches that are not in the pool.
@@ -114,7 +117,7 @@ export class Waiting {
       this.#newest = batch;
       promise.then(batch.onValue, batch.onError);
     }
-    assert(batch.count < this.#capacity, "I1: a client waits twice");
+    assert(batch.count < this.#capacity, "a client is waiting twice (invariant I1)");
     batch.add(client);
   }
 
@@ -162,12 +165,18 @@ export class Sleepers {
 interface PhaseSize {
   readonly workload: Workload;
   readonly phase: "load" | "run";
-  /** Operations of the run phase, 0 until the time is up; the load phase ignores it. */
+  /**
+   * Number of operations in the run phase, or 0 to run until the time limit. The load phase ignores
+   * it.
+   */
   readonly operations: number;
   readonly clients: number;
 }
 
-/** Total number of operations, 0 without an end, and the number for each client that has any. */
+/**
+ * Returns the total number of operations (0 if unlimited), and the quota of each client that has
+ * work.
+ */
 export function quotasOf(size: PhaseSize): { readonly total: number; readonly quotas: number[] } {
   const { workload, phase, operations, clients } = size;
   if (phase === "run" && operations === 0) {

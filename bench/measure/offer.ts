@@ -1,4 +1,4 @@
-// The offered load, and the schedule that results from it.
+// The load model (open or closed loop), and the schedule of operations that follows from it.
 
 import {
   type ArrivalTimes,
@@ -10,11 +10,15 @@ import {
   SharedQueue,
 } from "./schedule.ts";
 
-/** A change of the rate, which starts with the first operation; afterwards the rate is constant. */
+/**
+ * A ramp of the rate that starts with the first operation. After the ramp, the rate is constant.
+ */
 interface RateChange {
   readonly toPerSec: number;
   readonly overMs: number;
-  /** Number of equal steps from the initial rate on, at least 2; the default is linear. */
+  /**
+   * Number of equal steps, at least 2, starting at the initial rate. The default is a linear ramp.
+   */
   readonly steps?: number;
 }
 
@@ -29,10 +33,13 @@ export interface OpenOffer {
   readonly schedule: "shared" | "client";
 }
 
-/** Closed loop: clients send when their last operation is answered, at once or after a pause. */
+/**
+ * Closed loop: a client sends when its previous operation completes, immediately or after a think
+ * time.
+ */
 interface ClosedOffer {
   readonly kind: "closed";
-  /** The pause, in whole milliseconds above 0; the default is none. */
+  /** Think time in milliseconds, a positive integer. The default is no think time. */
   readonly thinkMs?: number;
 }
 
@@ -42,7 +49,10 @@ export function closedOffer(thinkMs = 0): ClosedOffer {
   return { kind: "closed", ...(thinkMs > 0 && { thinkMs }) };
 }
 
-/** The operations per second that clients send to a store that answers at once. */
+/**
+ * Returns the offered load: the operations per second that clients would send to a store with zero
+ * latency.
+ */
 export function offeredPerSec(offer: Offer, clients: number): number {
   return offer.kind === "open" ? offer.ratePerSec : (1000 * clients) / (offer.thinkMs ?? 0);
 }
@@ -50,7 +60,7 @@ export function offeredPerSec(offer: Offer, clients: number): number {
 interface DispatchOptions {
   /** Time of the first operation. */
   readonly startNs: number;
-  /** Number of operations per client, including warm-up; Infinity for no end. */
+  /** Number of operations per client, including the warm-up; Infinity if unlimited. */
   readonly quotas: readonly number[];
   readonly seed: number;
 }
@@ -63,8 +73,8 @@ export function dispatchOf(offer: OpenOffer, options: DispatchOptions): Dispatch
     const total = quotas.reduce((sum, quota) => sum + quota, 0);
     return new SharedQueue(arrivalsOf(offer, startNs, seed), count, total);
   }
-  // YCSB starts slow clients at random within their first period. Equal distances give the
-  // requested total rate from the start.
+  // YCSB starts throttled clients at a random time within their first period. Spacing them evenly
+  // instead gives the requested total rate from the start.
   const starts = quotas.map((_, client) => startNs + (client * 1e9) / ratePerSec);
   return new ClientSchedules(starts, ratePerSec / count, quotas);
 }
@@ -76,6 +86,7 @@ function arrivalsOf(offer: OpenOffer, startNs: number, seed: number): ArrivalTim
       ? new ConstantArrivals(beginNs, rate)
       : new PoissonArrivals(beginNs, rate, seed);
   if (change === undefined) return at(startNs, ratePerSec);
-  // At one arrival per nanosecond, the due time equals a count of operations.
+  // At one arrival per nanosecond, each due time equals an operation count, which is the input that
+  // ChangingArrivals expects.
   return new ChangingArrivals(at(0, 1e9), startNs, ratePerSec, change);
 }

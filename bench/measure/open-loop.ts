@@ -1,18 +1,20 @@
-// Open loop: operations are due by a schedule, whatever the store does. None is skipped, and the
-// response time counts from the due time, so a stall affects every operation due during it.
+// Open loop: operations become due according to a schedule, regardless of how fast the store is. No
+// operation is skipped, and the response time is measured from the due time, so a stall affects
+// every operation that is due during it.
 //
-// Steps of a turn:
-//  1. While an operation is due and its client is free, generate and send it.
-//  2. If clients wait, let the microtasks run.
-//  3. Sleep until the next operation is due: with a timer while it is far away, with turns of the
-//     event loop when it is near, and finally by spinning on the clock if no client waits. A store
-//     in other processes may need this core; then only timers are used, and operations that become
-//     due during a sleep are sent together.
+// Each step of the loop does the following:
+// 1. While an operation is due and its client is free, generate and send it.
+// 2. If clients are waiting, let the microtasks run.
+// 3. Wait until the next operation is due: with a timer while it is far away, with event-loop ticks
+//    when it is near, and finally by spinning on the clock if no client is waiting. A store in
+//    other processes may need this core; in that case only timers are used, and operations that
+//    become due during a sleep are sent together.
 //
 // The lateness of the generator itself is recorded separately (lateness.ts).
 //
+// Invariants:
 // I1. A client is free (in the dispatch), waits for a promise, or sleeps before a retry.
-// I2. At most one call of `#turn` is queued; `#queued` tells its kind.
+// I2. At most one call of `#step` is queued; `#queued` records how it was queued.
 
 import assert from "node:assert/strict";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -31,16 +33,17 @@ import type { Dispatch } from "./schedule.ts";
 import { isSeveralSteps, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 
-/** Nanoseconds of sending before the event loop gets its turn. */
+/** Length of a time slice: how long the loop sends before it yields to the event loop. */
 const SLICE_NS = 4e6;
-/** Default delay of timers in nanoseconds; they are set earlier by this much. */
+/** Default for how late a timer may fire, in nanoseconds. Timers are set this much earlier. */
 const TIMER_SLACK_NS = 1.2e6;
 /**
- * If the next operation is due within this time, the loop spins on the clock. Before that, the
- * event loop gets a turn unless the operation is due within SPIN_AT_ONCE_NS.
+ * If the next operation is due within this time, the loop spins on the clock. After a send, it
+ * first yields to the event loop, unless the operation is due within SPIN_AT_ONCE_NS.
  */
 const SPIN_NS = 2e5;
 const SPIN_AT_ONCE_NS = 5e3;
+/** Number of microtask rounds that a store may need to respond within one event-loop tick. */
 const HOPS = 4;
 
 type Queued = "nothing" | "microtask" | "nextTurn" | "timer";
@@ -49,7 +52,10 @@ export interface OpenLoopOptions extends Omit<LoopOptions, "quotas"> {
   readonly dispatch: Dispatch;
   /** Whether to wait only by spinning, without timers, which keeps a core busy. */
   readonly spin?: boolean;
-  /** `ended` is called once after this many answers; these operations are excluded. */
+  /**
+   * The first `operations` completions are warm-up and are not measured; `ended` is called once
+   * after them.
+   */
   readonly warmup?: { readonly operations: number; readonly ended: (nowNs: number) => void };
 }
 
@@ -74,7 +80,7 @@ export class OpenLoop implements OperationLoop {
   readonly #freeNs: Float64Array;
   readonly #waiting: Waiting;
   readonly #sleeping: Sleepers;
-  /** Time at which the store last returned the thread. */
+  /** Time at which the store last returned control of the thread. */
   #heldUntilNs = 0;
   /** Time at which the generator last woke up. */
   #wokenNs = 0;
@@ -250,12 +256,12 @@ export class OpenLoop implements OperationLoop {
     this.#wake();
   };
 
-  /** Records the end of a sleep, caused by a timer or an earlier answer. */
+  /** Records the end of a sleep, whether the timer fired or a response arrived first. */
   #noteWoken(): void {
     if (this.#sleeps && this.#queued === "timer") this.#wokenNs = this.#clock.now();
   }
 
-  /** Schedules a turn after the other batches that settle in this turn of the microtasks. */
+  /** Schedules a step after the other batches that settle in this round of microtasks. */
   #wake(): void {
     if (this.#queued === "microtask" || this.#queued === "nextTurn") return;
     this.#cancelTimer?.();
@@ -265,7 +271,7 @@ export class OpenLoop implements OperationLoop {
   }
 
   #letMicrotasksRun(): void {
-    assert(this.#queued === "nothing", "I2: two turns are queued");
+    assert(this.#queued === "nothing", "a step is already queued (invariant I2)");
     this.#queued = "microtask";
     this.#hopsLeft = HOPS;
     this.#timer.microtask(this.#hop);
@@ -276,15 +282,15 @@ export class OpenLoop implements OperationLoop {
       this.#timer.microtask(this.#hop);
       return;
     }
-    // The store used the microtasks in between, for instance for a grouped write.
+    // The store was running in the intervening microtasks, for example to commit grouped writes.
     this.#heldUntilNs = this.#clock.now();
     this.#queued = "nothing";
     this.#rest(this.#heldUntilNs);
   };
 
-  /** Waits until the next operation is due, or a waiting client is answered. */
+  /** Waits until the next operation is due, or a waiting client gets its response. */
   #rest(nowNs: number): void {
-    assert(this.#queued === "nothing", "I2: two turns are queued");
+    assert(this.#queued === "nothing", "a step is already queued (invariant I2)");
     const dueNs = this.#stopping ? Number.POSITIVE_INFINITY : this.#dispatch.dueNs();
     const fatal = this.#target.fatal;
     if (dueNs === Number.POSITIVE_INFINITY || fatal !== undefined) {

@@ -7,15 +7,15 @@
 // 2. A value is a spike if its excess is far beyond the noise around it, unless its neighbours go
 //    the same way for long enough to be a level.
 // 3. The largest spike of each neighbourhood is removed and the others are checked again, since a
-//    spike can make the good values beside it look isolated.
-// 4. Spikes that go the same way and lie close together stay. They are an uneven level or a steep
-//    ramp, such as a regression that gets worse with each commit.
+//    spike can make the normal values next to it look isolated.
+// 4. Spikes in the same direction that lie close together are kept. They are an uneven level or a
+//    steep ramp, such as a regression that gets worse with each commit.
 // 5. If several spikes reach values that the rest of the series has too, the series alternates
-//    between two modes. These spikes stay: without them, a few in a row by chance would look like a
-//    certain change.
+//    between two modes. These spikes are kept: without them, a chance run of a few such values
+//    would look like a significant change.
 
 interface OutlierSettings {
-  /** So many values in a row are a level, and not outliers. */
+  /** This many consecutive values form a level rather than outliers. */
   readonly minSegment: number;
   /** A smaller excess, relative to the level, is never an outlier. */
   readonly minMagnitude: number;
@@ -23,9 +23,14 @@ interface OutlierSettings {
 
 /** Number of values around a value from which its noise is estimated, on each side. */
 const NOISE_VALUES = 20;
-/** The excess of a spike in median distances; about five standard deviations of normal noise. */
+/**
+ * Minimum excess of a spike, in multiples of the median distance from the level. This is about five
+ * standard deviations of normal noise.
+ */
 const SPIKE_DISTANCES = 9;
-/** One spike may reach a level of the series by chance; so many show a second mode (step 5). */
+/**
+ * One spike may reach a level of the series by chance; this many indicate a second mode (step 5).
+ */
 const RECURRING_SPIKES = 2;
 
 interface Spike {
@@ -61,7 +66,10 @@ export function findOutliers(values: readonly number[], settings: OutlierSetting
   return outliers.map(({ index }) => index).sort((a, b) => a - b);
 }
 
-/** Whether spikes on its side are the majority of some window that contains it (step 4). */
+/**
+ * Whether spikes in the same direction are the majority of some window that contains this spike
+ * (step 4).
+ */
 function isClustered(spike: Spike, all: readonly Spike[], settings: OutlierSettings): boolean {
   const windowLength = 2 * settings.minSegment - 1;
   const alike = all.filter(({ side }) => side === spike.side).map(({ index }) => index);
@@ -71,11 +79,11 @@ function isClustered(spike: Spike, all: readonly Spike[], settings: OutlierSetti
   });
 }
 
-/** Steps 1 to 3, once. */
+/** Performs one iteration of steps 1 to 3. */
 function findLargestSpikes(values: readonly number[], settings: OutlierSettings): Spike[] {
   const { minSegment, minMagnitude } = settings;
   if (values.length < 2 * minSegment) return [];
-  // The median of so many values withstands the longest run of spikes.
+  // The median of this many values is unaffected by the longest possible run of spikes.
   const reach = 2 * minSegment - 1;
   const levels = values.map((_, i) => {
     const sides = [values.slice(Math.max(0, i - reach), i), values.slice(i + 1, i + 1 + reach)];
@@ -109,7 +117,10 @@ function runLength(values: readonly number[], index: number, level: number, max:
   return length;
 }
 
-/** The median distance on the noisier side, since the noise may change with the level. */
+/**
+ * Returns the median distance on the noisier side of `index`, since the noise may change with the
+ * level.
+ */
 function noiseAround(distances: readonly number[], index: number): number {
   const lastStart = Math.max(0, distances.length - NOISE_VALUES);
   const sides = [index - NOISE_VALUES, index + 1].map((wanted) => {

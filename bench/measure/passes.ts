@@ -1,5 +1,5 @@
-// Benchmarks of db_bench that are not loops over operations: a pass over the whole store, writes in
-// batches, a compaction, and reads with a concurrent writer.
+// The db_bench benchmarks that do not fit the usual operation loop: a scan of the entire store,
+// batched writes, a compaction, and reads with a concurrent writer.
 
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Cursor } from "../../engines/engine.ts";
@@ -14,7 +14,7 @@ import { Recorder } from "./recorder.ts";
 import { Stopwatch } from "./stopwatch.ts";
 import { newOperation, Outcome, readChunk } from "./target.ts";
 
-/** Nanoseconds between reports of progress, which also let the event loop run. */
+/** Nanoseconds between progress reports. The event loop also runs at each report. */
 const REPORT_NS = 1e8;
 
 interface PassOptions
@@ -22,15 +22,19 @@ interface PassOptions
     RunOptions,
     "engine" | "clock" | "timer" | "signal" | "latency" | "maxSeconds" | "onProgress" | "watch"
   > {
-  /** Expected number of operations, for progress and to detect an early end. */
+  /** Expected number of operations, used to report progress and to detect an early end. */
   readonly expected: number;
 }
 
 /**
- * Recorder, progress and time limit for benchmarks with their own loop.
+ * Provides the recorder, progress reports and the time limit for benchmarks that have their own
+ * loop.
  *
- * I1. `beat` is called after every step, and lets the event loop run at least every REPORT_NS.
- * I2. `#resting` is the number of clients that wait for `#turn`; the others have a step under way.
+ * Invariants:
+ * I1. `checkpoint` is called after every step, and lets the event loop run at least every
+ *     REPORT_NS.
+ * I2. `#yielding` is the number of clients that are waiting for `#nextTick`. Every other client has
+ *     a step in progress.
  */
 class Pass {
   readonly recorder: Recorder;
@@ -43,7 +47,11 @@ class Pass {
   #turn: Promise<void> | undefined;
   readonly #unfollow: (() => void) | undefined;
 
-  /** Starts the row. @param clients number of callers of `beat` */
+  /**
+   * Starts the measurement.
+   *
+   * @param clients number of clients that call `checkpoint`
+   */
   constructor(options: PassOptions, clients: number) {
     this.#options = options;
     this.#clients = clients;
@@ -57,12 +65,14 @@ class Pass {
     this.recorder = new Recorder({ latency, openLoop: false, startNs, notFoundFails: false });
   }
 
-  /** Whether the pass was interrupted or its time is up, so that no further step may begin. */
+  /**
+   * Whether the pass was interrupted or reached its time limit, so that no further step may begin.
+   */
   get over(): boolean {
     return this.#timeIsUp || this.#options.signal.aborted;
   }
 
-  /** Call after each step, and await the promise if there is one, which lets the event loop run. */
+  /** Call after each step. If it returns a promise, await it to let the event loop run. */
   beat(nowNs: number): Promise<void> | undefined {
     if (this.#turn === undefined && nowNs < this.#reportNs) return undefined;
     this.#resting++;
@@ -91,7 +101,7 @@ class Pass {
     this.#resting = 0;
   }
 
-  /** Ends the row. */
+  /** Ends the measurement and returns its outcome. */
   outcome(clients: number, notes: readonly string[]): RunOutcome {
     const { expected, signal, watch } = this.#options;
     this.#unfollow?.();
@@ -100,7 +110,8 @@ class Pass {
     const recording = this.recorder.finish(endNs);
     const short = recording.operations < expected;
     const cut = this.#timeIsUp && !signal.aborted && short;
-    const ended = `the time limit ended it after ${recording.operations} of ${expected}`;
+    const ended =
+      "stopped at the time limit after " + `${recording.operations} of ${expected} operations`;
     return {
       ...recording,
       ...this.#stopwatch.check(recording),
@@ -123,7 +134,7 @@ interface ScanPassOptions extends PassOptions {
  * Scans a store from one end to the other (db_bench's readseq and readreverse).
  *
  * Every record counts as an operation. Stores return records in chunks, so the latency of a record
- * is the time of its chunk divided by the number of records; a note in the row says so.
+ * is the time of its chunk divided by the number of records; the result row has a note about this.
  */
 export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome> {
   const { clock, engine, reverse, limit } = options;
@@ -144,7 +155,8 @@ export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome>
     await reader.close();
   }
   const note =
-    "each record of the scan is an operation; its latency is an equal share of its chunk's";
+    "each scanned record counts as one operation; its latency is the latency of its chunk " +
+    "divided by the number of records in the chunk";
   return pass.outcome(1, [note]);
 }
 
@@ -169,7 +181,7 @@ class Reader {
 }
 
 interface BatchPassOptions extends PassOptions {
-  /** The workload must issue only inserts and updates of whole records. */
+  /** The workload must issue only inserts and full-record updates. */
   readonly workload: Workload;
   /** Number of logical clients, each with one batch at a time. */
   readonly clients: number;
@@ -180,12 +192,12 @@ interface BatchPassOptions extends PassOptions {
 /**
  * Writes puts in batches (db_bench's fillbatch).
  *
- * Each client repeats these steps as soon as its last batch was answered:
+ * Each client repeats these steps as soon as its previous batch has completed:
  *  1. Fill a batch from the operations of the workload.
  *  2. Write it.
  *  3. Record every put with the latency of the batch, which acknowledges all its puts together.
  *
- * A failed batch ends the run: batches are atomic, so there are no single failures to count.
+ * A failed batch ends the run: batches are atomic, so there are no individual failures to count.
  */
 export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcome> {
   const { workload, expected, batchSize } = options;
@@ -194,12 +206,12 @@ export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcom
   const each = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
   const pass = new Pass(options, clients);
   const writers = each.map(({ quota, client }) => writeBatches(pass, options, client, quota));
-  // All writers must have ended before the store is closed after a failure.
+  // Even after a failure, all writers must finish before the store is closed.
   const ended = await Promise.allSettled(
     writers.map((writer) => writer.finally(() => pass.left())),
   );
   for (const each of ended) if (each.status === "rejected") throw each.reason;
-  const note = `${batchSize} puts to a batch; the latency of a put is its batch's`;
+  const note = `${batchSize} puts per batch; each put is recorded with the latency of its batch`;
   return pass.outcome(clients, [note]);
 }
 
@@ -235,7 +247,7 @@ async function writeBatches(
 const BEAT_NS = 1e8;
 
 /**
- * Compacts the whole store as a single operation (db_bench's compact). It cannot be interrupted.
+ * Compacts the entire store as a single operation (db_bench's compact). It cannot be interrupted.
  */
 export async function runCompaction(
   options: Pick<RunOptions, "engine" | "clock" | "timer" | "latency" | "onProgress" | "watch">,
@@ -293,9 +305,9 @@ const SLICE_NS = 1e5;
  * Runs a phase with a concurrent writer (db_bench's readwhilewriting). The writer is an additional
  * client, which appears only in the notes of the row.
  *
- * On one thread the two alternate: each sends for a slice of SLICE_NS, like threads that share a
- * core. If the store answers puts with promises, these wait for the slice of the readers, so slices
- * are short; switching costs some percent of the time.
+ * The readers and the writer run on one thread and alternate in time slices of SLICE_NS, like
+ * threads that share a core. An asynchronous put has to wait for the readers' slice to end, so
+ * slices are short. Switching costs a few percent of the time.
  */
 export async function runBesideWriter(
   options: RunOptions,
@@ -308,7 +320,7 @@ export async function runBesideWriter(
   options.signal.addEventListener("abort", stopReaders);
   if (options.signal.aborted) stopReaders();
   const writing = runPhase(writerOptions(options, writer, writerOpsPerSec, ended.signal));
-  // A failed writer stops the readers; its error is reported after both have ended.
+  // If the writer fails, stop the readers. Its error is reported after both have finished.
   writing.catch(stopReaders);
   try {
     const outcome = await runPhase({ ...options, sliceNs: SLICE_NS, signal: readers.signal });
@@ -317,7 +329,7 @@ export async function runBesideWriter(
     const rate = beside.elapsedNs > 0 ? (beside.operations * 1e9) / beside.elapsedNs : 0;
     const limit = writerOpsPerSec === undefined ? "unlimited" : `limited to ${writerOpsPerSec}/s`;
     const note =
-      `beside it one writer overwrote ${formatCount(beside.operations)} keys, ` +
+      `one concurrent writer overwrote ${formatCount(beside.operations)} keys at ` +
       `${formatRate(rate)} ops/s (${limit})`;
     const failed = beside.errors === 0 ? [] : [`${beside.errors} of the writer's puts failed`];
     return { ...outcome, notes: [...outcome.notes, note, ...failed] };
@@ -347,7 +359,8 @@ function writerOptions(
     clients: 1,
     operations: 0,
     warmupOperations: 0,
-    // Forces an exact clock: a sparse one (clock.ts) would miss the readers' slice.
+    // This forces an exact clock: a SparseClock (clock.ts) would miss the time that passes during
+    // the readers' slice.
     latency: true,
     sliceNs: SLICE_NS,
     notFoundFails: false,

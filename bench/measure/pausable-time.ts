@@ -1,21 +1,27 @@
-// Time that can stand still, for a measurement that makes room for others and then goes on.
+// A clock and timer that can be paused, so that a measurement can yield the machine to other
+// measurements and resume later.
 //
-// A loop sends all its requests from callbacks of its timer. To pause it, callbacks are held back,
-// the requests that are under way are answered, and then the clock stops. After `resume` the loop
-// goes on as if nothing had happened.
+// A load loop sends all its requests from timer callbacks. To pause it, this class holds back the
+// callbacks, waits for the requests in flight to complete, and then stops the clock. After
+// `resume`, the loop continues as if no time had passed.
 //
+// Invariants:
 // I1. The clock is stopped only while callbacks are held back.
-// I2. At most one pause is waiting, and none after `resume`.
+// I2. At most one pause is pending, and none after `resume`.
 
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { ReferenceClocks } from "./stopwatch.ts";
 import type { Timer } from "./timer.ts";
 
-/** Timers of the system may be early by this many nanoseconds. */
+/** System timers may fire early by this many nanoseconds. */
 const EARLY_NS = 1e6;
-/** How often to look whether requests have been answered, after looking in every turn so long. */
+/**
+ * A pause checks for requests in flight on every event-loop tick for this long, and then polls at
+ * this interval.
+ */
 const REQUEST_NS = 1e6;
+/** Poll interval while a loop cannot be paused, which it reports as Infinity requests. */
 const ENDLESS_NS = 2e7;
 
 export class PausableTime implements Clock, Timer {
@@ -25,13 +31,16 @@ export class PausableTime implements Clock, Timer {
   readonly #senders = new Set<() => number>();
   #held: (() => void)[] = [];
   #isRunning = true;
-  /** Time spent in pauses, and the start of the current one. */
+  /** Total time spent in earlier pauses. `#pausedAtNs` is the start of the current pause. */
   #pausesNs = 0;
   #pausedAtNs: number | undefined;
-  /** Counts the calls of `pause` and `resume`, so that a waiting pause sees that it is outdated. */
+  /**
+   * Counts the calls of `pause` and `resume`, so that a pending pause can detect that it was
+   * superseded.
+   */
   #generation = 0;
 
-  /** @param reference is kept by the caller, since it is a check on this class. */
+  /** @param reference maintained by the caller, because it is an independent check of this class */
   constructor(clock: Clock, timer: Timer, reference?: ReferenceClocks) {
     this.reference = reference;
     this.#clock = clock;
@@ -75,10 +84,10 @@ export class PausableTime implements Clock, Timer {
   }
 
   /**
-   * Resolves to true when no request is under way and the clock has stopped, or to false if
-   * `resume` or another `pause` was called before that.
+   * Resolves to true when no request is in flight and the clock has stopped, or to false if
+   * `resume` or another `pause` was called first.
    *
-   * @param beforeStop is called immediately before the clock stops.
+   * @param beforeStop called immediately before the clock stops
    */
   async pause(beforeStop?: () => void): Promise<boolean> {
     const generation = ++this.#generation;
@@ -87,7 +96,7 @@ export class PausableTime implements Clock, Timer {
       if (generation !== this.#generation) return false;
     }
     this.#isRunning = false;
-    // A callback that was queued before may still send requests in the next turn.
+    // A callback that is already queued may still send requests in the next event-loop tick.
     const startNs = this.#clock.now();
     do {
       const isLong = this.#clock.now() - startNs > REQUEST_NS;
@@ -95,13 +104,13 @@ export class PausableTime implements Clock, Timer {
       else await new Promise<void>((resolve) => this.#timer.nextTurn(resolve));
       if (generation !== this.#generation) return false;
     } while (this.#underWay() > 0);
-    assert(!this.#isRunning, "I1: the clock stops while callbacks run");
+    assert(!this.#isRunning, "cannot stop the clock while callbacks are running (invariant I1)");
     beforeStop?.();
     this.#pausedAtNs ??= this.#clock.now();
     return true;
   }
 
-  /** Continues after a pause, or cancels one that is still waiting. */
+  /** Resumes after a pause, or cancels a pause that is still pending. */
   resume(): void {
     this.#generation++;
     if (this.#pausedAtNs !== undefined) this.#pausesNs += this.#clock.now() - this.#pausedAtNs;

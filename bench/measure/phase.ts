@@ -1,11 +1,11 @@
-// Runs one phase of a workload on one store, and returns its figures.
+// Runs one phase of a workload on one store, and returns its metrics.
 //
-//  1. The operations are divided among the logical clients, as in YCSB.
-//  2. The store is warmed up: in closed loop with separate operations, in open loop with the first
-//     part of the schedule, whose backlog continues into the measured part.
-//  3. The measured part ends when every operation was answered, the time is up, or the user
-//     interrupts. The warm-up has the same time limit.
-//  4. The recorder sums up the figures.
+// 1. The operations are divided among the logical clients, as in YCSB.
+// 2. The store is warmed up: in closed loop with separate operations, in open loop with the first
+//    part of the schedule, whose backlog carries over into the measured part.
+// 3. The measured part ends when every operation has completed, the time limit is reached, or the
+//    user interrupts. The warm-up has the same time limit.
+// 4. The recorder aggregates the metrics.
 
 import assert from "node:assert/strict";
 import type { Engine } from "../../engines/engine.ts";
@@ -39,16 +39,29 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly engine: S;
   readonly workload: Workload;
   readonly phase: "load" | "run";
+  /** The load model: open or closed loop. */
   readonly offer: Offer;
   /** Number of logical clients, limited to the number of operations. */
   readonly clients: number;
-  /** Clients of an earlier run phase, which continue here; the default is new ones. */
+  /**
+   * Clients of an earlier run phase, which continue their sequences of operations. The default is
+   * new clients.
+   */
   readonly runClients?: readonly WorkloadClient[];
-  /** Which of several generators sends this; they share a rate, and send at different times. */
+  /**
+   * The index of this load generator, if there are several. They share the rate and stagger their
+   * sends.
+   */
   readonly lane?: Lane;
-  /** Measured operations; 0 until `maxSeconds`. The load phase inserts all records instead. */
+  /**
+   * Number of measured operations, or 0 to run until `maxSeconds`. The load phase ignores it and
+   * inserts all records.
+   */
   readonly operations: number;
-  /** Gives clients their next measured operations in closed loop, instead of equal parts. */
+  /**
+   * In closed loop, hands out measured operations on demand instead of in equal quotas: returns the
+   * size of a client's next quota.
+   */
   readonly take?: () => number;
   /** Number of warm-up operations; only in the run phase. */
   readonly warmupOperations: number;
@@ -57,7 +70,9 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   /** Whether a read that finds nothing counts as failed, as in YCSB but not in db_bench. */
   readonly notFoundFails: boolean;
   readonly insertRetry?: InsertRetry;
-  /** Whether inserts replace the records of an earlier run; the default is a store without any. */
+  /**
+   * Whether inserts overwrite the records of an earlier run. The default assumes an empty store.
+   */
   readonly replaces?: boolean;
   /** Nanoseconds of sending before a closed loop yields to the event loop. */
   readonly sliceNs?: number;
@@ -68,16 +83,18 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   /** Ends the phase early with a partial result; operations in progress are completed. */
   readonly signal: AbortSignal;
   readonly onProgress?: (progress: Progress) => void;
-  /** Called between warm-up and measurement in closed loop; several generators wait for all. */
+  /**
+   * Awaited between warm-up and measurement in closed loop, as a barrier for several generators.
+   */
   readonly warmedUp?: () => Promise<void>;
-  /** Called before the first operation, when all who send the load are ready. */
+  /** Called before the first operation, when all load generators are ready. */
   readonly onBegin?: () => void;
   /** Called at the end of the warm-up, if there is one. */
   readonly onMeasurement?: () => void;
   readonly watch?: Watch;
-  /** Whether a fatal error ends the phase with the figures so far, instead of rejecting. */
+  /** Whether a fatal error ends the phase with the metrics so far, instead of rejecting. */
   readonly keepsFailed?: boolean;
-  /** Prints YCSB's status lines, each with the figures since the previous one. */
+  /** Prints YCSB's status lines, each with the metrics since the previous line. */
   readonly status?: {
     readonly intervalNs: number;
     readonly print: (progress: StatusProgress, operations: readonly OperationStatus[]) => void;
@@ -85,7 +102,7 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
 }
 
 export interface StatusProgress extends Progress {
-  /** Rate of all operations since the last report, failed ones too. */
+  /** Rate of all operations since the last report, including failed ones. */
   readonly answeredPerSec: number;
 }
 
@@ -93,18 +110,21 @@ export interface RunOutcome extends Recording {
   readonly loop: LoopResult;
   /** Whether the phase was interrupted or failed before its end. */
   readonly partial: boolean;
-  /** The fatal error, with `keepsFailed`. */
+  /** The fatal error that ended the phase; set only if `keepsFailed` is true. */
   readonly failure?: unknown;
-  /** Requested number of operations, if the time was up before. */
+  /** The requested number of operations, if the time limit was reached before they completed. */
   readonly cutShortOf?: number;
   /** Why the elapsed time cannot be trusted; absent if it passed its check. */
   readonly invalidReason?: string;
   readonly notes: string[];
-  /** Events and figures of the engine, if it was watched. */
+  /** Events and statistics of the engine, if a `watch` was passed. */
   readonly watched?: Watched | undefined;
 }
 
-/** Rejects with a fatal error, which prevents all further operations, unless `keepsFailed`. */
+/**
+ * Runs the phase. Rejects on a fatal error, after which no operation can succeed, unless
+ * `keepsFailed` is set.
+ */
 export function runPhase(options: RunOptions<MeasuredStore>): Promise<RunOutcome> {
   options.onBegin?.();
   options.watch?.begin(options.engine);
@@ -112,7 +132,7 @@ export function runPhase(options: RunOptions<MeasuredStore>): Promise<RunOutcome
   return new Phase(options).run();
 }
 
-/** Progress of a phase at one time. */
+/** A snapshot of the progress of a phase. */
 interface Mark {
   readonly ns: number;
   readonly finished: number;
@@ -151,7 +171,8 @@ class Phase {
       if (phase === "load") return workload.loadClient(client, count);
       return options.runClients?.[client] ?? workload.runClient(client, count);
     };
-    // The first client of a workload makes its values, which is no part of the phase.
+    // Create the clients before the stopwatch starts: the first client generates the workload's
+    // values, which must not be timed.
     this.#clients = Array.from({ length: count }, (_, client) => clientOf(client));
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
     this.#startNs = this.#stopwatch.startNs;
@@ -254,7 +275,7 @@ class Phase {
     return this.#timeIsUp || this.#options.signal.aborted;
   }
 
-  /** Called about ten times per second, if the scheduler lets the event loop run. */
+  /** Called about ten times per second, provided that the load loop lets the event loop run. */
   readonly #beat = (): void => {
     const nowNs = this.#options.clock.now();
     const { maxSeconds, status } = this.#options;
@@ -301,15 +322,19 @@ class Phase {
     const watched = this.#options.watch?.end();
     const recording = this.#recorder.finish(nowNs);
     if (recording.operations === 0 && this.#timeIsUp) {
-      this.#notes.push("the time was up before the warm-up had ended: nothing was measured");
+      this.#notes.push("the time limit was reached during the warm-up, so nothing was measured");
     }
     const cut = this.#timeIsUp && !interrupted && recording.operations < this.#total;
     if (cut && recording.operations > 0) {
-      this.#notes.push(`the time limit ended it after ${recording.operations} of ${this.#total}`);
+      this.#notes.push(
+        `stopped at the time limit after ${recording.operations} of ${this.#total} operations`,
+      );
     }
     const backlog = this.#open?.backlog ?? 0;
     if (backlog > 0) {
-      this.#notes.push(`${backlog} operations were due and not sent when the time was up`);
+      this.#notes.push(
+        `${backlog} operations were due but had not been sent when the time limit was reached`,
+      );
     }
     const loop = this.#loopResult(recording);
     const failure = this.#target.fatal;

@@ -1,4 +1,5 @@
-// Measures the costs of other processes: nodes of a cluster, and rivals. Only Linux reports them.
+// Measures the resource usage of other processes: cluster nodes and external benchmark programs.
+// Only Linux reports it.
 
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import {
@@ -9,12 +10,15 @@ import {
   type ResidentMemory,
 } from "./costs.ts";
 
-/** Microseconds in a tick of /proc/PID/stat, which is a hundredth of a second for all programs. */
+/** Microseconds per clock tick in /proc/PID/stat, which always uses hundredths of a second. */
 const TICK_US = 10_000;
-/** Places of user and system time behind the name, which may have spaces and brackets itself. */
+/**
+ * Indexes of the user and system time among the fields after the process name. The name itself may
+ * contain spaces and parentheses.
+ */
 const USER_TICKS = 11;
 const SYSTEM_TICKS = 12;
-/** The same two times of the children that it has waited for follow (proc_pid_stat(5)). */
+/** The next two fields are the user and system time of reaped children (proc_pid_stat(5)). */
 const CHILDREN_SYSTEM_TICKS = 14;
 
 function splitStat(bytes: Uint8Array): string[] {
@@ -23,13 +27,13 @@ function splitStat(bytes: Uint8Array): string[] {
 }
 
 export interface ProcessUsage extends ResidentMemory {
-  /** CPU time since the start. */
+  /** CPU time since the process started. */
   readonly cpuNs: number;
 }
 
 /**
- * Sums up a process and its descendants, since a script may start the program that does the work.
- * Returns undefined when the process has exited, and on systems without /proc.
+ * Sums the usage of a process and its descendants, since a script may start the program that does
+ * the work. Returns undefined when the process has exited, and on systems without /proc.
  */
 export function readProcessTree(
   pid: number,
@@ -52,7 +56,9 @@ export function readProcessTree(
   return usage;
 }
 
-/** What the system tells about another process; `cpuUsage` throws when it has ended. */
+/**
+ * Returns the resource counters of another process. `cpuUsage` throws after the process has exited.
+ */
 export function accountsOf(
   pid: number,
   system: ProcessAccounts["files"] = nodeFileSystem,
@@ -69,9 +75,9 @@ export function accountsOf(
   };
 }
 
-/** Measures several processes from its construction to `end`. */
+/** Measures the resource usage of several processes from its construction until `end`. */
 export class ProcessCosts {
-  /** Undefined when a process had ended. */
+  /** Undefined if one of the processes had already exited. */
   readonly #meters: readonly CostMeter[] | undefined;
 
   constructor(processes: readonly ProcessAccounts[]) {
@@ -83,8 +89,9 @@ export class ProcessCosts {
   }
 
   /**
-   * The sums; the peaks of memory may be of different moments. A figure that one process lacks is
-   * absent, and so are all when one has ended: its costs are not known.
+   * Returns the sums over all processes; the memory peaks may have occurred at different times. A
+   * metric is omitted if any process does not report it. Returns undefined if a process has exited,
+   * because its usage is then unknown.
    */
   end(): Costs | undefined {
     const all = unlessGone(() => this.#meters?.map((meter) => meter.end())) ?? [];

@@ -1,30 +1,36 @@
-// The progress of a measurement, as it is reported to whoever shows it.
+// Progress reports of a measurement, and the interface of their receivers.
 
 import type { Row } from "../../reports/model/result.ts";
 
 /** The progress of a phase. */
 export interface Progress {
   readonly finished: number;
-  /** Those of them that succeeded, which rates are of; the default is all. */
+  /**
+   * Number of finished operations that succeeded; rates count only these. The default is
+   * `finished`.
+   */
   readonly succeeded?: number;
-  /** Total number of operations; 0 when only time ends the phase. */
+  /** Total number of operations; 0 if the phase ends only at its time limit. */
   readonly total: number;
   readonly elapsedNs: number;
   /** Rate since the last report. */
   readonly opsPerSec: number;
-  /** Figures that only some loads have, as text. */
+  /** Additional status text, for metrics that only some kinds of load have. */
   readonly more?: string;
 }
 
 /** Receives the progress of runs. */
 export interface RunProgress {
-  /** Called at the start of "hashlog workloada", or of the untimed "hashlog workloada load". */
+  /**
+   * Called at the start of a phase, with a label such as "hashlog workloada", or "hashlog workloada
+   * load" for an untimed load.
+   */
   begin(label: string, timed: boolean): void;
   update(progress: Progress): void;
   end(row: Row | undefined): void;
-  /** Called for what is skipped: "hashlog readseq is left out: it has no scans". */
+  /** Called with a message that names a skipped benchmark and the reason. */
   leftOut(line: string): void;
 }
 
-/** For work whose progress nobody sees. */
+/** Discards all progress reports. */
 export const SILENT: RunProgress = { begin() {}, update() {}, end() {}, leftOut() {} };

@@ -2,17 +2,18 @@
 // (interval.ts). An operation is recorded only once, in the histogram of its interval; totals are
 // the sums over intervals.
 //
-// Closed loop records only the service time (sent to done), open loop also the response time
-// (intended to done).
+// Closed loop records only the service time (from send to completion). Open loop also records the
+// response time (from the intended send time to completion).
 //
-// I1. The figures of the row cover exactly the intervals that are not marked as warm-up.
-// I2. An operation of the workload is counted once in `operations`, whatever its steps and extras
-// (the reads and updates within a read-modify-write, checks of values) are counted as. At most one
-// error is counted of it.
-// I3. A completed interval is either raw, or encoded and included in the totals; the raw ones are
-// the newest, at most RAW_INTERVALS_MAX.
-// I4. Latencies over all operations are of those that the store answered: a refusal may come at
-// once, and a timeout late, and neither is the speed of the store.
+// Invariants:
+// I1. The metrics of the result row cover exactly the intervals that are not marked as warm-up.
+// I2. A workload operation is counted once in `operations`, and causes at most one counted error.
+//     Its steps (the read and update within a read-modify-write) and extras (value checks) are
+//     recorded in addition.
+// I3. A completed interval is either raw, or encoded and included in the totals. The raw intervals
+//     are the newest, at most RAW_INTERVALS_MAX.
+// I4. The overall latencies exclude failed operations: a rejection may be immediate and a timeout
+//     slow, and neither reflects the speed of the store.
 
 import assert from "node:assert/strict";
 import { EngineError } from "../../engines/errors.ts";
@@ -35,7 +36,7 @@ import {
 } from "./series.ts";
 import { OUTCOME_NAMES, Outcome } from "./target.ts";
 
-/** Measurements other than operations of the workload; their indices follow those of the kinds. */
+/** Measurements other than workload operations. Their indexes follow those of OperationKind. */
 export const Extra = { verify: 6, scanPerRecord: 7 } as const;
 export type Extra = (typeof Extra)[keyof typeof Extra];
 
@@ -53,7 +54,7 @@ export interface RecorderOptions {
   readonly warmup?: boolean;
   /** Whether to keep the data for `takeStatus`. */
   readonly status?: boolean;
-  /** Whether it records the part of one of several load generators. */
+  /** Whether this is one of several load generators, whose recordings will be merged. */
   readonly isPart?: boolean;
   /** Called at the end of the warm-up, if there is one. */
   readonly onMeasurement?: (() => void) | undefined;
@@ -62,8 +63,8 @@ export interface RecorderOptions {
 const OUTCOMES = OUTCOME_NAMES.length;
 const ERROR_SAMPLES_MAX = 5;
 /**
- * Exceeds the number of short intervals, so none is encoded while a short row runs. Each takes up
- * to about 100 KB per series.
+ * Larger than the number of short intervals, so that no interval is encoded during a short run. A
+ * raw interval takes up to about 100 KB per series.
  */
 const RAW_INTERVALS_MAX = 32;
 
@@ -74,7 +75,7 @@ export interface Recording {
   /** Time that clients spent in operations that failed; absent if none did. */
   readonly failedNs?: number;
   readonly errorSamples: string[];
-  /** Latencies over all operations that were answered; undefined when there are none. */
+  /** Overall latencies of the operations that did not fail; undefined if there are none. */
   readonly latencies?: Histogram | undefined;
   readonly latencyNs: Latency | undefined;
   readonly perOperation: OperationResult[];
@@ -92,6 +93,7 @@ export class Recorder {
   /** Series by kind and outcome; the main series of a kind is at its outcome `ok`. */
   readonly #series: (LatencySeries | undefined)[];
   readonly #stepSeries: (LatencySeries | undefined)[];
+  /** Number of operations by kind and outcome, which YCSB prints as "Return=OK" and so on. */
   readonly #returns = new Float64Array(NAMES.length * OUTCOMES);
   readonly #intervals: IntervalPart[] = [];
   readonly #rawIntervals: RawInterval[] = [];
@@ -104,7 +106,7 @@ export class Recorder {
   #operations = 0;
   #errors = 0;
   #failedNs = 0;
-  /** Operations that succeeded until the last rotation, warm-up included. */
+  /** Number of operations that succeeded up to the last rotation, including the warm-up. */
   #succeeded = 0;
   #warming: boolean;
   #warmup = { operations: 0, ms: 0 };
@@ -150,7 +152,10 @@ export class Recorder {
     if (this.#openLoop) series.response!.record(doneNs - intendedNs);
   }
 
-  /** Records a step of an operation that also counts as an operation of another kind. */
+  /**
+   * Records one step of a multi-step operation under the step's own kind, such as the read of a
+   * read-modify-write.
+   */
   recordStep(kind: OperationKind, outcome: Outcome, sentNs: number, doneNs: number): void {
     this.#recordBeside(kind * OUTCOMES + outcome, sentNs, sentNs, doneNs);
   }
@@ -166,7 +171,7 @@ export class Recorder {
     this.#recordBeside(extra * OUTCOMES + outcome, intendedNs, sentNs, doneNs);
   }
 
-  /** Records `count` operations that took `doneNs - sentNs` together, in equal shares. */
+  /** Records `count` operations that together took `doneNs - sentNs`, dividing the time equally. */
   recordShared(kind: OperationKind, count: number, sentNs: number, doneNs: number): void {
     const index = kind * OUTCOMES + Outcome.ok;
     this.#returns[index] = this.#returns[index]! + count;
@@ -189,9 +194,12 @@ export class Recorder {
     return this.#measuredFromNs;
   }
 
-  /** Ends the warm-up, and excludes everything recorded so far from the figures. */
+  /** Ends the warm-up, and excludes everything recorded so far from the metrics. */
   beginMeasurement(nowNs: number): void {
-    assert(this.#warming, "I1: the measurement begins once, after a warm-up");
+    assert(
+      this.#warming,
+      "the measurement must begin exactly once, after a warm-up (invariant I1)",
+    );
     this.rotate(nowNs);
     this.#warming = false;
     this.#warmup = { operations: this.#operations, ms: (nowNs - this.#startNs) / 1e6 };
@@ -294,17 +302,17 @@ export class Recorder {
   #nameOf(operation: string, outcome: Outcome): string {
     if (outcome === Outcome.ok) return operation;
     if (outcome === Outcome.notFound && !this.#notFoundFails) return operation;
-    // As in YCSB, checks of values are one operation whatever their result.
+    // As in YCSB, value checks are recorded under one name, whether they pass or fail.
     if (operation === NAMES[Extra.verify]) return operation;
     return failureName(operation);
   }
 }
 
 /**
- * One result per operation, followed by its failures if these have latencies.
+ * Builds one result per operation, followed by a result for its failures if they have latencies.
  *
- * @param names of operations, by kind.
- * @param counts number of each outcome of each kind, at `kind * outcomes + outcome`.
+ * @param names the operation names, indexed by kind
+ * @param counts the number of each outcome of each kind, at index `kind * OUTCOME_COUNT + outcome`
  */
 function operationResults(
   names: readonly string[],
@@ -324,7 +332,7 @@ function operationResults(
   return results;
 }
 
-/** YCSB's name for failed operations. */
+/** Returns YCSB's name for the failures of an operation. */
 function failureName(operation: string): string {
   return `${operation}-FAILED`;
 }

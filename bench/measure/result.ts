@@ -1,5 +1,5 @@
-// Creates rows from recordings, and a result from rows, with the machine and the command that
-// reproduces it.
+// Builds result rows from recordings, and a result from rows, together with the machine description
+// and the command that reproduces it.
 
 import type { Capabilities, Durability, Engine, EngineStats } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
@@ -24,7 +24,7 @@ export interface ResultFacts {
   /** The default is now. */
   readonly finishedAtMs?: number;
   readonly sessions?: Result["sessions"];
-  /** Arguments of the program. */
+  /** The command-line arguments. */
   readonly argv: readonly string[];
   readonly seed: number;
   readonly environment: Environment;
@@ -60,7 +60,8 @@ export function makeResult(facts: ResultFacts): Result {
       : { experiment: JSON.parse(jsonWithoutPasswords(facts.experiment)) }),
     ...(Object.keys(engineDefaults).length > 0 && { engineDefaults }),
     ...(facts.modules === undefined ? {} : { modules: facts.modules }),
-    // Plain data, in which addresses of stores may be anywhere.
+    // The config is plain data that may contain store addresses anywhere, so strip passwords from
+    // all of it.
     config: JSON.parse(jsonWithoutPasswords(facts.config)),
     skipped: facts.skipped.map(({ engine, reason }) => ({ engine, reason })),
     rows: facts.rows.map((row) => withEnvironment(row, facts.environment)),
@@ -72,7 +73,7 @@ export function makeResult(facts: ResultFacts): Result {
   };
 }
 
-/** Dates a row whose run has just ended in real time. */
+/** Returns the current time as the `measuredAt` of a row that has just finished in real time. */
 export function measuredNow(): Pick<Row, "measuredAt"> {
   return { measuredAt: new Date(wallClockMs()).toISOString() };
 }
@@ -85,22 +86,26 @@ export function timestampName(ms: number): string {
     .replaceAll(":", "-");
 }
 
-/** What a store did after its last operation, as its writes had left it for later. */
+/**
+ * Deferred work (syncs and compactions) that a store completed after the last measured operation.
+ */
 export interface Settling {
   /** Time until all writes were synced. */
   readonly syncNs: number;
-  /** Time of the compactions and merges, and of their sync. */
+  /** Time spent on compactions and merges, including their sync. */
   readonly compactionNs: number;
-  /** Bytes that it had yet to compact when it stopped getting on, or the wait was ended. */
+  /**
+   * Bytes still to be compacted when the store stopped making progress or the wait was cancelled.
+   */
   readonly leftBytes: number;
   readonly costs: NonNullable<Row["costs"]>;
 }
 
 /**
- * Ends a measured part, and lets the store do what it has left for later. Undefined if nothing was
- * written since last time, and nothing is left to compact.
+ * Ends a measured part, and lets the store finish its deferred work. Resolves to undefined if
+ * nothing was written since the previous call and nothing is left to compact.
  *
- * @param isUnsettled leaves that work for later once more; the default is false.
+ * @param isUnsettled defers that work again instead of waiting for it. Default: false.
  */
 export type Settle = (
   store: Pick<Engine, "durability" | "supports" | "stats" | "flush">,
@@ -110,7 +115,7 @@ export type Settle = (
 interface RowFacts {
   readonly module: Pick<StoreModule, "name" | "version" | "cluster">;
   readonly engine: Pick<Engine, "stats" | "supports">;
-  /** The engine's figures before the row; absent if it was opened for the row. */
+  /** The engine's statistics before the measurement; absent if it was opened for this row. */
   readonly statsBefore?: EngineStats;
   readonly benchmark: string;
   /** 1-based number of the repeat. */
@@ -121,12 +126,12 @@ interface RowFacts {
   readonly valueBytes: number;
   readonly cacheBytes: number;
   readonly notes: readonly string[];
-  /** Whether flushed data had to survive a loss of power; the default is a scratch store. */
+  /** Whether flushed data had to survive a power loss. The default is a scratch store. */
   readonly isKept?: boolean;
   readonly settling?: Settling | undefined;
-  /** Bytes that the store had yet to compact when it was measured, although it was waited for. */
+  /** Bytes still to be compacted when the measurement began, despite waiting for compactions. */
   readonly leftBytes?: number | undefined;
-  /** Whether faults were injected, so that no figure can be steady. */
+  /** Whether faults were injected, in which case no steady state is expected. */
   readonly isDisturbed?: boolean;
 }
 
@@ -138,12 +143,22 @@ function durabilityNote(
   isKept: boolean,
 ): string | undefined {
   if (durability === "os" && osOnceFlushed !== undefined) {
-    if (isKept) return `it works at ${osOnceFlushed}, since the store was flushed before`;
-    return `measured as a scratch store; one that is flushed syncs like ${osOnceFlushed}`;
+    if (isKept)
+      return (
+        `effectively runs at durability ${osOnceFlushed}, because ` +
+        "the store has been flushed before"
+      );
+    return (
+      "measured as a scratch store; once flushed, a store syncs " +
+      `as at durability ${osOnceFlushed}`
+    );
   }
   const isSynced = durability === "group" || durability === "sync";
   if (!isSynced || !weakSyncOn.includes(platform)) return undefined;
-  return "its syncs end in the cache of the drive, and cost less than those that reach the disk";
+  return (
+    "its syncs reach only the drive's cache, so they are cheaper " +
+    "than syncs that reach stable storage"
+  );
 }
 
 export function makeRow(
@@ -207,7 +222,7 @@ export function markInvalid(reason: string | undefined): Pick<Row, "invalid" | "
   return reason === undefined ? {} : { invalid: true, failure: `the row is invalid: ${reason}` };
 }
 
-/** Ends a command that cannot go on without the row. */
+/** Thrown when a row is invalid and the command cannot continue without it. */
 export class InvalidRowError extends Error {
   readonly code = "MEASUREMENT_INVALID";
 
@@ -218,9 +233,9 @@ export class InvalidRowError extends Error {
 }
 
 /**
- * Adds what a store did after the last operation of a row.
+ * Adds the deferred work that a store completed after the last operation of a row.
  *
- * @param leftBytes what it had yet to compact before, although it was waited for
+ * @param leftBytes bytes still to be compacted when the measurement began, despite waiting
  */
 export function withSettling(row: Row, settling: Settling | undefined, leftBytes = 0): Row {
   const compactionLeftBytes = Math.max(leftBytes, settling?.leftBytes ?? 0);
@@ -231,8 +246,9 @@ export function withSettling(row: Row, settling: Settling | undefined, leftBytes
 }
 
 /**
- * Where operations failed, the histogram of all others is kept too: those by operation have the
- * failed ones together with records that were not found, as YCSB does.
+ * Returns the latency fields of a row. If operations failed, the overall histogram is stored too.
+ * It cannot be rebuilt from the per-operation histograms, which, as in YCSB, combine failures with
+ * reads that found nothing.
  */
 export function latenciesOf({
   latencyNs,
@@ -248,9 +264,11 @@ export function latenciesOf({
 }
 
 /**
- * The share of the time, 0 to 1, in which a store answered. An open loop sends at a given rate, so
- * that this is the share of operations. In closed loop a client that is refused at once asks again
- * at once, and one that gets no answer does not ask: there it is the share of their time.
+ * Returns the fraction of time, 0 to 1, in which the store was available.
+ *
+ * An open loop sends at a fixed rate, so this is the fraction of operations that succeeded. In
+ * closed loop, a rejected client retries immediately and a blocked client sends nothing, which
+ * distorts the counts. There it is the fraction of client time spent on successful operations.
  */
 export function availabilityOf(
   outcome: Pick<
@@ -262,16 +280,19 @@ export function availabilityOf(
   const succeeded = succeededOf(outcome);
   if (loop.kind === "open" || !latencies?.totalCount) return succeeded / operations;
   const answeredNs = latencies.mean * latencies.totalCount;
-  // What a client does between two operations takes the same time whatever became of them.
+  // A client's overhead between two operations is the same whether they succeed or fail.
   const betweenNs = Math.max(0, loop.clients * elapsedNs - answeredNs - failedNs) / operations;
   const awayNs = failedNs + (operations - succeeded) * betweenNs;
   return 1 - awayNs / (answeredNs + failedNs + operations * betweenNs);
 }
 
-/** A read-modify-write is also counted as its update. */
+/**
+ * The operations that write. A read-modify-write is included because its write is also counted as
+ * an UPDATE.
+ */
 export const WRITES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
 
-/** Number of operations with these names. */
+/** Returns the number of operations with these names. */
 export function countOf(
   { perOperation }: Pick<Row, "perOperation">,
   names: readonly string[],
@@ -282,7 +303,7 @@ export function countOf(
 
 function settledOf(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
   const { elapsedNs, costs } = row;
-  // A writer beside readers is in no operation of the row.
+  // A concurrent writer's puts are not among the row's operations, so check the written bytes too.
   const wrote = countOf(row, WRITES) > 0 || (costs?.userBytesWritten ?? 0) > 0;
   if (settling === undefined || !wrote) return {};
   const ns = settling.syncNs + settling.compactionNs;

@@ -13,7 +13,10 @@ import { Random } from "../../workloads/random.ts";
 export interface Dispatch {
   /** Due time of the next operation whose client is free; Infinity when there is none. */
   dueNs(): number;
-  /** Returns its client, which becomes busy. Requires that `dueNs` is not Infinity. */
+  /**
+   * Takes the next due operation and returns its client, which becomes busy. `dueNs` must not be
+   * Infinity.
+   */
   take(): number;
   /** Marks the client as free. */
   release(client: number): void;
@@ -34,7 +37,7 @@ export class SharedQueue implements Dispatch {
   #nextNs: number;
   taken = 0;
 
-  /** @param limit total number of operations; Infinity for no end. */
+  /** @param limit total number of operations; Infinity if unlimited */
   constructor(arrivals: ArrivalTimes, clients: number, limit: number) {
     this.#arrivals = arrivals;
     this.#limit = limit;
@@ -48,7 +51,7 @@ export class SharedQueue implements Dispatch {
   }
 
   take(): number {
-    assert(this.#freeCount > 0, "a client is free");
+    assert(this.#freeCount > 0, "no client is free");
     const client = this.#free[this.#head]!;
     this.#head = (this.#head + 1) % this.#free.length;
     this.#freeCount--;
@@ -90,7 +93,7 @@ export class ClientSchedules implements Dispatch {
    * @param ratePerSec rate of each client.
    */
   constructor(startNs: readonly number[], ratePerSec: number, quotas: readonly number[]) {
-    assert(startNs.length === quotas.length, "one start a client");
+    assert(startNs.length === quotas.length, "each client must have exactly one start time");
     this.#periodNs = 1e9 / ratePerSec;
     this.#quotas = quotas;
     this.#startNs = Float64Array.from(startNs);
@@ -104,7 +107,7 @@ export class ClientSchedules implements Dispatch {
   }
 
   take(): number {
-    assert(this.#heapCount > 0, "a client is free");
+    assert(this.#heapCount > 0, "no client is free");
     const client = this.#heap[0]!;
     this.#heapCount--;
     if (this.#heapCount > 0) this.#sink(this.#heap[this.#heapCount]!);
@@ -162,8 +165,8 @@ export class ClientSchedules implements Dispatch {
 }
 
 /**
- * Due times of the offered load in nanoseconds, in ascending order. None is ever skipped: a delayed
- * operation is sent late, and its response time counts from its due time.
+ * Due times of the offered load in nanoseconds, in ascending order. No operation is ever skipped: a
+ * delayed operation is sent late, and its response time counts from its due time.
  */
 export interface ArrivalTimes {
   /** Returns the next due time; the sequence never ends. */
@@ -177,7 +180,7 @@ export class ConstantArrivals implements ArrivalTimes {
   #count = 0;
 
   constructor(startNs: number, ratePerSec: number) {
-    assert(ratePerSec > 0, "a rate is above 0");
+    assert(ratePerSec > 0, "the rate must be greater than 0");
     this.#startNs = startNs;
     this.#periodNs = 1e9 / ratePerSec;
   }
@@ -194,7 +197,7 @@ export class PoissonArrivals implements ArrivalTimes {
   #dueNs: number;
 
   constructor(startNs: number, ratePerSec: number, seed: number) {
-    assert(ratePerSec > 0, "a rate is above 0");
+    assert(ratePerSec > 0, "the rate must be greater than 0");
     this.#meanGapNs = 1e9 / ratePerSec;
     this.#random = new Random(seed).split("arrivals");
     this.#dueNs = startNs;
@@ -209,9 +212,12 @@ export class PoissonArrivals implements ArrivalTimes {
 
 interface Stretch {
   readonly startNs: number;
-  /** Number of operations that are due before the stretch. */
+  /** Number of operations that are due before the segment. */
   readonly startCount: number;
-  /** Operations per nanosecond at its start; below, their increase per nanosecond. */
+  /**
+   * Operations per nanosecond at the start of the segment. `growth` is the increase of this rate
+   * per nanosecond.
+   */
   readonly rate: number;
   readonly growth: number;
 }
@@ -226,14 +232,14 @@ export class ChangingArrivals implements ArrivalTimes {
   readonly #stretches: readonly Stretch[];
   #current = 0;
 
-  /** @param counts due times, measured in the expected number of earlier operations. */
+  /** @param counts due times, each expressed as the expected number of earlier operations */
   constructor(
     counts: ArrivalTimes,
     startNs: number,
     ratePerSec: number,
     change: { readonly toPerSec: number; readonly overMs: number; readonly steps?: number },
   ) {
-    assert(ratePerSec > 0 && change.toPerSec > 0, "a rate is above 0");
+    assert(ratePerSec > 0 && change.toPerSec > 0, "the rate must be greater than 0");
     this.#counts = counts;
     this.#stretches = stretchesOf(startNs, ratePerSec / 1e9, change.toPerSec / 1e9, change);
   }
@@ -245,7 +251,7 @@ export class ChangingArrivals implements ArrivalTimes {
     }
     const { startNs, startCount, rate, growth } = this.#stretches[this.#current]!;
     const more = count - startCount;
-    // The root of rate * t + growth / 2 * t^2 = more, in the form that allows a growth of 0.
+    // Solves rate * t + growth / 2 * t^2 = extra for t, in a form that also works when growth is 0.
     return startNs + (2 * more) / (rate + Math.sqrt(rate * rate + 2 * growth * more));
   }
 }

@@ -1,21 +1,24 @@
 // Collects latencies by operation name.
 //
-// A latency is recorded once, in the histograms of the current interval. At its end these are
-// replaced by empty ones, and added to the totals later.
+// A latency is recorded once, in the histograms of the current interval. When the interval ends,
+// its histograms are replaced by empty ones; they are added to the totals later.
 
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { HistogramMap, type IntervalSeries, sumOf } from "./interval.ts";
 
-/** Latencies since the last call, for a status line. */
+/** The latencies of one operation since the previous status line. */
 export interface OperationStatus {
   readonly operation: string;
   readonly histogram: Histogram;
 }
 
-/** Latencies of an operation. Steps and extras have separate series. */
+/**
+ * The latencies of one operation. Its steps (such as the read of a read-modify-write) and value
+ * checks have separate series.
+ */
 export class LatencySeries {
   readonly name: string;
-  /** Whether the series is part of the figures over all operations. */
+  /** Whether the series is included in the overall latencies, across all operation types. */
   readonly counts: boolean;
   service = new Histogram();
   response: Histogram | undefined;
@@ -47,7 +50,7 @@ export interface SeriesTotals {
   readonly services: HistogramMap;
   /** Response times by name; empty in closed loop. */
   readonly responses: HistogramMap;
-  /** Latencies over all operations, response times in open loop; undefined when there are none. */
+  /** Overall latencies (response times in open loop); undefined if there are none. */
   readonly all: Histogram | undefined;
 }
 
@@ -63,7 +66,7 @@ export class SeriesList {
     this.#status = status;
   }
 
-  /** Returns the series with this name and use, and creates it if necessary. */
+  /** Returns the series with this `name` and `counts` flag, creating it if necessary. */
   find(name: string, counts: boolean): LatencySeries {
     const present = this.#all.find((each) => each.name === name && each.counts === counts);
     if (present !== undefined) return present;

@@ -1,6 +1,6 @@
-// Manages one store in one folder during a start: fills it, and opens it as each run requires.
+// Manages one store in one directory during a trial: loads it, and opens it as each run requires.
 //
-// I1. At most one engine is open.
+// Invariant: at most one engine is open.
 
 import assert from "node:assert/strict";
 import { DURABILITIES, type Durability, type EngineOptions } from "../../engines/engine.ts";
@@ -12,13 +12,18 @@ export interface SessionOptions<S extends MeasuredStore> {
   readonly module: StoreModule<S>;
   readonly durability: Durability;
   readonly cacheBytes: number;
-  /** While it is measured; it is filled by one client. */
+  /**
+   * Write grouping during the measurement. Loading uses a single client and does not group writes.
+   */
   readonly writeGrouping: EngineOptions["writeGrouping"];
   readonly settings: Readonly<Record<string, string | number | boolean>>;
   readonly dir: string;
-  /** Whether a store must be there already, if it is one that can stay. Default: false. */
+  /**
+   * Whether the store must already exist. Ignored for engines that are not persistent. Default:
+   * false.
+   */
   readonly mustExist?: boolean;
-  /** Whether what is flushed must survive a loss of power. Default: false. */
+  /** Whether flushed data must survive a power loss. Default: false. */
   readonly isKept?: boolean;
   /** Receives the engine's events. */
   readonly watch: Watch;
@@ -40,8 +45,8 @@ export class StoreSession<S extends MeasuredStore> {
   }
 
   /**
-   * Opens the engine for records that are not measured: with the weakest durability that survives
-   * reopening, followed by a flush. Then closes it.
+   * Loads records without measuring: opens the engine with the weakest durability that survives
+   * reopening, calls `load`, and flushes. A persistent engine is then closed.
    */
   async fill(load: (engine: S) => Promise<unknown>): Promise<void> {
     await this.close();
@@ -61,7 +66,7 @@ export class StoreSession<S extends MeasuredStore> {
   }
 
   #open(durability: Durability, writeGrouping: EngineOptions["writeGrouping"]): Promise<S> {
-    assert(this.#engine === undefined, "I1: an engine is open");
+    assert(this.#engine === undefined, "an engine is already open");
     const { module, dir, cacheBytes, settings, watch } = this.#options;
     const { mustExist = false, isKept = false } = this.#options;
     return module.open(

@@ -1,4 +1,4 @@
-// A workload as plain data, from which every load generator makes its own.
+// A workload described as plain data, from which each load generator builds its own instance.
 
 import type { Row } from "../../reports/model/result.ts";
 import type { WorkloadOptions } from "../../workloads/catalogue.ts";
@@ -15,7 +15,7 @@ import { PRESETS } from "../../workloads/ycsb/presets.ts";
 import { readTrace } from "../system/trace-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
-/** A workload of YCSB by all its properties. */
+/** A YCSB core workload, described by its complete set of properties. */
 export interface SharedCore {
   readonly core: ResolvedProperties;
   readonly options: Omit<CoreWorkloadOptions, "lane">;
@@ -31,22 +31,22 @@ export type SharedWorkload =
       readonly trace?: string | undefined;
     };
 
-/** What one or several generators measured. */
+/** The outcome of a phase, measured by one or several load generators. */
 export type Measured = RunOutcome &
   Pick<Row, "generators" | "lostAgents"> & {
     /**
-     * Inserted records without a gap between their numbers, if several generators inserted some.
-     * Each has every nth number, and they are not equally fast.
+     * Length of the gap-free prefix of inserted record numbers, if several generators inserted
+     * records. Each of n generators uses every nth number, and they advance at different speeds.
      */
     readonly insertedInARow?: number;
   };
 
-/** Works as `Generators.run`. */
+/** Runs a phase on several load generators; see `Generators.run`. */
 export type MeasureShared = (options: RunOptions, shared: SharedWorkload) => Promise<Measured>;
 
 /**
- * Describes a workload to other processes, which take it by name. As all properties are given, it
- * may be any of YCSB's names.
+ * Describes a YCSB workload for other processes, which look workloads up by name. All properties
+ * are given explicitly, so the name of any YCSB preset will do.
  */
 export function namedWorkload({ core, client, inForce }: ResolvedProperties): SharedWorkload {
   const { fieldlengthhistogram: _, ...properties } = inForce;
@@ -55,7 +55,9 @@ export function namedWorkload({ core, client, inForce }: ResolvedProperties): Sh
   return { name: PRESETS[0]!.name, options: { ...options, valueBytes: core.fieldLengthBytes } };
 }
 
-/** Whether each client has operations of its own, as when all of them together visit every key. */
+/**
+ * Whether each client has a fixed set of operations, as when the clients together visit every key.
+ */
 export function hasOwnParts(shared: SharedWorkload): boolean {
   if (!("dbBench" in shared)) return "name" in shared && shared.trace !== undefined;
   return findDbBenchmark(shared.dbBench.benchmark).order === "sequential";

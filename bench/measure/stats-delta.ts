@@ -1,13 +1,14 @@
-// The statistics of a row. Engines count since they were opened, which may cover several rows.
-// Counters are therefore differences between the end and the start of the row, including warm-up,
-// and ratios are computed from these differences. States (bytes on disk, keys, memory) are those at
-// the end. Figures that an engine does not report are absent, never 0.
+// Computes the engine statistics of one result row. Engines count from the time they were opened,
+// which may span several rows. Counters are therefore the difference between the end and the start
+// of the row, including the warm-up, and ratios are computed from these differences. Gauges (bytes
+// on disk, keys, memory) are the values at the end. A metric that an engine does not report is
+// absent, never 0.
 
 import { type EngineStats, STATS_COUNTERS } from "../../engines/engine.ts";
 
 type Counts = Readonly<Record<string, number>>;
 
-/** Purposes of reads that serve users; others belong to background work. */
+/** The read categories that serve client requests. All other reads are background work. */
 const READ_FOR_USERS = ["get", "scan"] as const;
 
 export function statsDelta(before: EngineStats, after: EngineStats): EngineStats {
@@ -34,7 +35,9 @@ function countsDelta(before: Counts | undefined, after: Counts | undefined): Cou
   return Object.fromEntries(deltas);
 }
 
-/** Absent when none of the names is counted. */
+/**
+ * Sums the counts with these names (default: all). Returns undefined if none of them is present.
+ */
 function sumOf(counts: Counts | undefined, names?: readonly string[]): number | undefined {
   if (counts === undefined) return undefined;
   const wanted = Object.keys(counts).filter((name) => names?.includes(name) ?? true);
@@ -42,7 +45,7 @@ function sumOf(counts: Counts | undefined, names?: readonly string[]): number | 
   return wanted.reduce((sum, name) => sum + counts[name]!, 0);
 }
 
-/** Absent when users neither read nor wrote any bytes. */
+/** Returns undefined if either count is unknown, or clients transferred no bytes. */
 function ratio(bytes: number | undefined, userBytes: number | undefined): number | undefined {
   if (bytes === undefined || userBytes === undefined || userBytes <= 0) return undefined;
   return bytes / userBytes;

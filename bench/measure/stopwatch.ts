@@ -16,10 +16,10 @@ export interface ReferenceClocks {
   readonly upper: Clock;
 }
 
-/** The reference of a measurement that is never suspended. */
+/** The reference clocks for a measurement that is never suspended. */
 export const RAW_REFERENCE: ReferenceClocks = { lower: rawClock, upper: rawClock };
 
-/** A raw clock that leaves out the time between `stop` and `start`. */
+/** A raw clock that excludes the time between `stop` and `start`. */
 export class StoppableClock implements Clock {
   #excludedNs = 0;
   #stoppedAtNs: number | undefined;
@@ -38,7 +38,7 @@ export class StoppableClock implements Clock {
   }
 }
 
-/** The clocks may differ by this share of the elapsed time, and by rounding. */
+/** The clocks may differ by this fraction of the elapsed time, plus ROUNDING_NS. */
 const TOLERANCE = 0.01;
 const ROUNDING_NS = 1000;
 
@@ -48,7 +48,7 @@ interface ReportedTimes {
   readonly warmup: { readonly ms: number };
 }
 
-/** Reads the start and the end of a measurement, warm-up included. It starts when constructed. */
+/** Times a measurement, including its warm-up. The stopwatch starts when it is constructed. */
 export class Stopwatch {
   readonly startNs: number;
   readonly #clock: Clock;
@@ -56,7 +56,7 @@ export class Stopwatch {
   #atLeastNs: number;
   #atMostNs: number;
 
-  /** @param reference is absent in virtual time, where there is nothing to compare with. */
+  /** @param reference undefined in virtual time, where there is no second clock to compare with */
   constructor(clock: Clock, reference: ReferenceClocks | undefined) {
     this.#clock = clock;
     this.#reference = reference;
@@ -65,7 +65,7 @@ export class Stopwatch {
     this.#atLeastNs = -(reference?.lower.now() ?? 0);
   }
 
-  /** Returns the time of the end by the measurement's clock. Call it once. */
+  /** Returns the end time according to the measurement's clock. Call it only once. */
   stop(): number {
     this.#atLeastNs += this.#reference?.lower.now() ?? 0;
     const endNs = this.#clock.now();
@@ -73,7 +73,10 @@ export class Stopwatch {
     return endNs;
   }
 
-  /** Has `invalidReason` if the reported times are not those that passed until `stop`. */
+  /**
+   * Returns an `invalidReason` if the reported times disagree with the reference clocks as of
+   * `stop`.
+   */
   check({ elapsedNs, warmup }: ReportedTimes): { readonly invalidReason?: string } {
     if (this.#reference === undefined) return {};
     const countedNs = warmup.ms * 1e6 + elapsedNs;
@@ -85,5 +88,7 @@ export class Stopwatch {
 
 export function describeClockMismatch(countedNs: number, passedNs: number): string {
   const [counted, passed] = [countedNs, passedNs].map((ns) => formatNanoseconds(ns));
-  return `its clock counted ${counted} while ${passed} passed on an independent clock`;
+  return (
+    `the measurement's clock counted ${counted} while ` + `${passed} passed on an independent clock`
+  );
 }

@@ -1,14 +1,17 @@
-// How a run asks a store that answers over a connection: a cluster of ringbench, or a store that
-// people run. Workloads, faults and checks are written for this alone; each kind of store has an
-// adapter (cluster-client.ts, and those in served/).
+// The client interface for stores that are accessed over a connection: a ringbench cluster, or an
+// external database. Workloads, faults and checkers use only this interface; each kind of store has
+// an adapter (cluster-client.ts, and the files in served/).
 
-/** What a read found. */
+/** The response to a read or a write: the values that the store found for the key. */
 export interface Found {
-  /** Several if the store keeps siblings; empty when the key has no value. */
+  /** The values of the key: several if the store keeps siblings, none if the key does not exist. */
   readonly values: readonly Uint8Array[];
-  /** Goes with a write that is to replace these values; undefined if the store needs none. */
+  /**
+   * The causal context to pass to a write that replaces these values; undefined if the store does
+   * not need one.
+   */
   readonly context?: Uint8Array | undefined;
-  /** How often the client asked. */
+  /** Number of attempts that the client made. */
   readonly attempts: number;
 }
 
@@ -17,20 +20,20 @@ export interface FoundRange {
     readonly key: Uint8Array;
     readonly values: readonly Uint8Array[];
   }[];
-  /** Where to go on; undefined at the end. */
+  /** The key at which the scan continues; undefined at the end. */
   readonly next: Uint8Array | undefined;
 }
 
-/** Keys and values that are given stay as they are until the answer. */
+/** The caller must not modify keys and values until the request has completed. */
 export interface StoreClient {
-  /** Whether a write must carry the context of a read, or else leaves a sibling. */
+  /** Whether a write must carry the context of an earlier read to avoid creating a sibling. */
   readonly wantsContext: boolean;
-  /** Whether records can vanish after a time. Default: false. */
+  /** Whether records can have a time to live. Default: false. */
   readonly expires?: boolean;
   get(key: Uint8Array): Promise<Found>;
-  /** Reads what any replica has, for the judgement after the run. */
+  /** Reads from all replicas, for the consistency check after the run. */
   getFromAll(key: Uint8Array): Promise<Found>;
-  /** @param expireSeconds after which the record vanishes; only given if `expires` */
+  /** @param expireSeconds the record's time to live; passed only if `expires` is true */
   put(
     key: Uint8Array,
     value: Uint8Array,
@@ -38,8 +41,8 @@ export interface StoreClient {
     expireSeconds?: number,
   ): Promise<Found>;
   /**
-   * Writes only if the record has the expected value, or none if that is undefined. Resolves with
-   * whether it was written. Absent if the store has nothing like it.
+   * Writes only if the record has the expected value, or does not exist if `expected` is undefined.
+   * Resolves to whether it wrote. Absent if the store has no compare-and-set.
    */
   compareAndSet?(
     key: Uint8Array,
@@ -48,13 +51,15 @@ export interface StoreClient {
     expireSeconds?: number,
   ): Promise<boolean>;
   delete(key: Uint8Array, context?: Uint8Array): Promise<Found>;
-  /** Reads up to `limit` keys in order, from this one on. */
+  /** Reads up to `limit` keys in order, starting at `from`. */
   scan(from: Uint8Array, limit: number): Promise<FoundRange>;
-  /** A stable code for a refusal of the store; undefined for a mistake in ringbench itself. */
+  /**
+   * Returns a stable code for an error from the store, or undefined for a bug in ringbench itself.
+   */
   codeOf(error: unknown): string | undefined;
   /**
    * Whether no operation can succeed after an error with this code. STORE_READ_ONLY and STORE_FULL
-   * end a run only if the store has taken no write yet.
+   * end a run only if the store has not accepted any write yet.
    */
   isFatal(code: string): boolean;
 }

@@ -1,5 +1,5 @@
-// The measured stores: storage engines, with the code that drives them, and clusters, which provide
-// their own.
+// The stores under test: storage engines, whose driver is in this file, and clusters, which provide
+// their own driver.
 
 import type {
   Engine,
@@ -19,12 +19,15 @@ import { Extra, type Recorder } from "./recorder.ts";
 import { Outcome, PENDING, readChunk, scanOn, type Target, type TargetAnswer } from "./target.ts";
 import { type Abilities, refuseLacking, type Wishes } from "./wishes.ts";
 
-/** Methods of every open store. */
+/** The members that every open store has. */
 type StoreLife = Pick<Engine, "durability" | "supports" | "stats" | "flush" | "close">;
 
 /** A store other than an engine. */
 export interface OtherMeasured extends StoreLife {
-  /** Whether it runs in processes of its own, so that the costs of this one are not the store's. */
+  /**
+   * Whether the store runs in other processes, so that this process's resource usage is not the
+   * store's.
+   */
   readonly isElsewhere?: true;
   newTarget(parts: TargetParts): Target;
 }
@@ -39,7 +42,7 @@ export type WatchedEvent = Omit<EngineEvent, "kind"> & {
 /** A store that can be opened. */
 export interface StoreModule<S extends MeasuredStore = MeasuredStore>
   extends Pick<EngineModule, "name" | "version" | "supports"> {
-  /** Notes for all its rows. */
+  /** Notes to add to each of the store's result rows. */
   readonly notes?: readonly string[];
   /** Settings of a cluster; absent for an engine. */
   readonly cluster?: ClusterSettings;
@@ -71,31 +74,37 @@ export async function openOnce(
   }
 }
 
-// Common parts of all targets: recording the steps of a read-modify-write as separate operations,
-// checking values, retrying inserts, acknowledgements.
+// Code shared by all targets: recording the steps of a read-modify-write as separate operations,
+// verifying values, retrying inserts, and acknowledging inserts to the workload.
 //
-//  I1. Between a PENDING and the matching `resume` or `fail`, `phases[client]` identifies the
-//  awaited step.
+// Invariant: between a PENDING result and the matching `resume` or `fail`, `phases[client]`
+// identifies the awaited step.
 
-/** The step that a client waits for. Only clusters read just for the context. */
+/**
+ * The step that a client is waiting for. `readToWrite`, a read that only fetches the causal
+ * context, is used only by clusters.
+ */
 export const Phase = {
   single: 0,
   readToMerge: 1,
   writeMerged: 2,
   readToWrite: 3,
-  /** A write that may find another value than the read before it. */
+  /** A conditional write, which may find that the value has changed since the preceding read. */
   compareAndSet: 4,
 } as const;
 
 const NEVER: Promise<unknown> = new Promise(() => {});
 
-/** Retries of failed inserts in the load phase (three properties of YCSB). */
+/** How failed inserts are retried in the load phase. These correspond to three YCSB properties. */
 export interface InsertRetry {
   /** Number of retries. */
   readonly limit: number;
-  /** Draws the pause before the next retry, in nanoseconds. */
+  /** Returns a randomised delay before the next retry, in nanoseconds. */
   delayNs(): number;
-  /** Whether the client continues with the next record after the last retry; else the run ends. */
+  /**
+   * Whether the client continues with the next record after the last retry fails. If false, the run
+   * ends.
+   */
   readonly keepGoing: boolean;
 }
 
@@ -106,7 +115,7 @@ export interface TargetParts {
   readonly recorder: Recorder;
   /** Present in the load phase only. */
   readonly insertRetry?: InsertRetry;
-  /** Whether inserts may find records of an earlier run, and replace them. */
+  /** Whether inserts may overwrite the records of an earlier run. */
   readonly replaces?: boolean;
 }
 
@@ -115,6 +124,7 @@ export abstract class StoreTarget implements Target {
   readonly finishFromKind: number;
   fatal: unknown;
   protected readonly workload: Workload;
+  /** The optional features that the workload requires, such as compare-and-set. */
   protected readonly wishes: Wishes;
   protected readonly clock: Clock;
   /** Whether values are checked after reads. */
@@ -133,7 +143,7 @@ export abstract class StoreTarget implements Target {
   /**
    * Throws STORE_UNSUPPORTED for a workload that the store cannot run.
    *
-   * @param checks false for a store that keeps no data.
+   * @param checks whether to verify values; false for a store that keeps no data
    */
   constructor(parts: TargetParts, checks: boolean, can: Abilities) {
     this.wishes = refuseLacking(parts.workload, can);
@@ -237,7 +247,7 @@ export abstract class StoreTarget implements Target {
 // Drives a storage engine.
 //
 // A record is one value with all its fields. Updating a field therefore reads, merges and writes
-// the whole record, and reading a field reads all of it. A note in the result says so.
+// the whole record, and reading a field reads all of it. The result has a note about this.
 //
 // As in YCSB, a read-modify-write consists of a read and a write, which are recorded as READ and
 // UPDATE, and together as READ-MODIFY-WRITE.
@@ -253,7 +263,7 @@ const FATAL_CODES: ReadonlySet<string> = new Set([
 
 class EngineTarget extends StoreTarget {
   readonly #engine: Engine;
-  /** Whether the engine keeps no data (`null`), so that its answers cannot be parsed. */
+  /** Whether the engine keeps no data (the `null` engine), so that its values cannot be parsed. */
   readonly #blind: boolean;
 
   constructor(engine: Engine, parts: TargetParts) {

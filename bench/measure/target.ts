@@ -1,4 +1,4 @@
-// The interface between schedulers and stores, and the outcomes of operations.
+// The interface between the load loops and stores, and the outcomes of operations.
 
 import type { Cursor, ScanChunk } from "../../engines/engine.ts";
 import { type Operation, OperationKind } from "../../workloads/workload.ts";
@@ -14,38 +14,44 @@ export type Outcome = (typeof Outcome)[keyof typeof Outcome];
 /** YCSB's names of the outcomes (its Status), indexed by outcome. */
 export const OUTCOME_NAMES = ["OK", "NOT_FOUND", "ERROR", "UNEXPECTED_STATE"] as const;
 
-/** Replaces an outcome when the store answered with a promise. */
+/** Returned in place of an outcome when the store returned a promise. */
 export const PENDING = -1;
 
 export type TargetAnswer = Outcome | typeof PENDING;
 
 /**
- * Executes the operations of logical clients. Schedulers know nothing of engines: they start an
- * operation and, while it is pending, wait for the promise and resume it.
+ * Executes the operations of logical clients. The load loops (closed-loop.ts, open-loop.ts) are
+ * independent of the store: they start an operation and, while it is pending, wait for the promise
+ * and resume it.
  *
- * The course of an operation:
+ * An operation proceeds as follows:
  *
- *   answer = target.start(client, operation)
- *   while answer is PENDING:
+ *   result = target.start(client, operation)
+ *   while result is PENDING:
  *     wait for target.pending
- *     answer = target.resume(client, ..., value), or target.fail(client, ..., error) if rejected
+ *     result = target.resume(client, ..., value), or target.fail(client, ..., error) if rejected
  *   read the clock, record
- *   target.finish(client, ...): work excluded from the latency: checks of values, acknowledgements
+ *   target.finish(client, ...): untimed work, such as verifying values and acknowledging inserts
  *
- * Operations that the store answers at once do not allocate.
+ * Operations that complete synchronously do not allocate.
  *
  * All times are in nanoseconds. In closed loop `intendedNs` equals `sentNs`.
  */
 export interface Target {
-  /** The promise behind the last answer PENDING. Several clients may wait for the same one. */
+  /**
+   * The promise for the most recent PENDING result. Several clients may wait for the same promise.
+   */
   readonly pending: Promise<unknown>;
-  /** Whether other processes do the work, and may need the core of the waiting thread. */
+  /** Whether the store runs in other processes, which may need the core of the waiting thread. */
   readonly isElsewhere?: boolean;
-  /** Kinds of operation below this one need no call of `finish`. */
+  /** Operations whose OperationKind is less than this value do not need a call of `finish`. */
   readonly finishFromKind: number;
   start(client: number, operation: Operation): TargetAnswer;
   resume(client: number, operation: Operation, value: unknown): TargetAnswer;
-  /** Counts an error, of a rejected promise or thrown within `start`, and keeps a sample. */
+  /**
+   * Handles an error from a rejected promise or thrown within `start`: counts it and keeps a
+   * sample.
+   */
   fail(client: number, operation: Operation, error: unknown): TargetAnswer;
   finish(
     client: number,
@@ -57,9 +63,11 @@ export interface Target {
   ): void;
   /** Nanoseconds before the same operation is retried; -1 for no retry. */
   retryDelayNs(client: number, operation: Operation, outcome: Outcome): number;
-  /** Observations for the row other than outcomes, requested at the end. */
+  /** Returns additional notes for the result row. Called at the end of the phase. */
   notes?(): readonly string[];
-  /** Set when the run cannot continue; schedulers then stop. */
+  /**
+   * The error that prevents the run from continuing, if any. The load loops stop once it is set.
+   */
   readonly fatal: unknown;
 }
 
@@ -81,7 +89,7 @@ export function isSeveralSteps(operation: Operation): boolean {
   return operation.kind === OperationKind.readModifyWrite || operation.field >= 0;
 }
 
-/** Reads from a pending chunk to the end. Resolves to the total number of records. */
+/** Continues a scan from a pending chunk to its end. Resolves to the total number of records. */
 export async function scanOn(
   cursor: Cursor,
   first: Promise<ScanChunk | undefined>,

@@ -1,24 +1,27 @@
-// All timers of the program: ways to schedule a callback, from the soonest to the latest.
+// The timer abstraction: the ways to schedule a callback, from the soonest to the latest.
 //
-// Schedulers receive a Timer as an argument, so that tests run in virtual time.
+// The load loops receive a Timer as an argument, so that tests can run in virtual time.
 
 import { RAW_REFERENCE, type ReferenceClocks } from "./stopwatch.ts";
 
 /** Schedules callbacks, each of which runs once. */
 export interface Timer {
-  /** Maximum delay of `after` in nanoseconds; the default is a little over a millisecond. */
+  /** How late `after` may fire, in nanoseconds. The default is a little over a millisecond. */
   readonly slackNs?: number;
-  /** Real time, against which measurements check their clock; absent in virtual time. */
+  /** Real-time clocks against which measurements check their own clock; absent in virtual time. */
   readonly reference?: ReferenceClocks | undefined;
-  /** Runs in this turn of the event loop, after the microtasks that are already queued. */
+  /** Runs the callback in this event-loop tick, after the microtasks that are already queued. */
   microtask(callback: () => void): void;
-  /** Runs in the next turn of the event loop, after input and output. */
+  /** Runs the callback in the next event-loop tick, after I/O, like `setImmediate`. */
   nextTurn(callback: () => void): void;
-  /** Runs after `delayNs`, late by up to the slack. Returns a function that cancels it. */
+  /**
+   * Runs the callback after `delayNs`, at most `slackNs` late. Returns a function that cancels it.
+   */
   after(delayNs: number, callback: () => void): () => void;
   /**
-   * Tells the number of requests that a loop has under way, so that its time can be stopped when
-   * there are none; Infinity asks not to be stopped. Returns a function to call at the end.
+   * Registers a function that counts a loop's requests in flight, so that a pausable timer can stop
+   * the clock when there are none. A count of Infinity prevents pausing. Returns a function that
+   * unregisters it.
    */
   follow?(underWay: () => number): () => void;
 }

@@ -1,14 +1,16 @@
-// What an LSM tree writes, keeps and reads in vain by its shape, while it keeps up with compactions
-// and all keys are overwritten evenly. After Dayan and Idreos (Dostoevsky, SIGMOD 2018), with the
-// real sizes of the levels instead of powers of the size ratio.
+// Predicts the write amplification, space amplification and false-positive reads of an LSM tree
+// from its shape. It assumes that compactions keep up and that all keys are overwritten uniformly.
+// The model follows Dayan and Idreos (Dostoevsky, SIGMOD 2018), but uses the actual level sizes
+// instead of powers of the size ratio.
 //
-//  1. A flush writes each byte once. Runs in level 0 are merged `trigger` at a time, so that a byte
-//     is written again for each time that its run has grown so many times.
-//  2. A merge into a level rewrites what it overlaps there: the size of that level over the bytes
-//     that the level above gives up for the same range of keys.
-//  3. A level is the smallest right after it gave something away, and grows evenly until its turn
-//     comes again. So it gives up twice what it has on average, and what just came.
-//  4. The last level has every key. It gets no larger, as each new value replaces an old one.
+// 1. A flush writes each byte once. Runs in level 0 are merged `trigger` at a time, so a byte is
+//    rewritten each time its run grows by a factor of `trigger`.
+// 2. A merge into a level rewrites the data that it overlaps there. The cost per byte is the size
+//    of that level divided by the bytes that the level above pushes down for the same key range.
+// 3. A key range of a level is smallest just after it was compacted, and grows evenly until its
+//    next compaction. So the level pushes down twice its average size, plus the data that has just
+//    arrived.
+// 4. The last level holds every key. It does not grow, because each new value replaces an old one.
 
 import type { EngineStats } from "../../engines/engine.ts";
 import { falsePositiveRate } from "../../engines/lsm/filter.ts";
@@ -21,9 +23,14 @@ interface TreeShape {
   readonly flushBytes: number;
   /** The number of similar runs that are merged into one. */
   readonly trigger: number;
-  /** The bytes that one merge of level 0 moves into the next level; absent without a next one. */
+  /**
+   * The bytes that one level-0 merge moves into the next level; absent if there is no next level.
+   */
   readonly givenBytes?: number;
-  /** The levels below level 0, the last one with all keys; or the oldest run in level 0. */
+  /**
+   * The sizes of the levels below level 0, of which the last holds all keys. If there is only level
+   * 0, the size of its oldest run.
+   */
   readonly levelBytes: readonly number[];
 }
 
@@ -43,9 +50,12 @@ export function expectedWrites(shape: TreeShape): number {
   return writes;
 }
 
-/** Returns the mean size of a tree over that of its newest values. */
+/**
+ * Returns the space amplification: the mean size of the tree divided by the size of its live data.
+ */
 export function expectedSpace({ trigger, givenBytes, levelBytes }: TreeShape): number {
-  // The oldest run is merged again with as many others as make it whole, each of an equal part.
+  // The oldest run is merged again once `trigger - 1` newer runs exist, each 1 / `trigger` of its
+  // size. On average, half of them are present.
   if (givenBytes === undefined) return 1 + (1 - 1 / trigger) / 2;
   const upper = levelBytes.slice(0, -1).reduce((sum, bytes) => sum + bytes, givenBytes / 2);
   return 1 + upper / levelBytes.at(-1)!;
@@ -54,9 +64,9 @@ export function expectedSpace({ trigger, givenBytes, levelBytes }: TreeShape): n
 type Settings = ReturnType<typeof completeLsmSettings>;
 
 /**
- * Returns what the model expects of a run of `lsm`, or why it does not apply.
+ * Returns the model's predictions for a run of `lsm`, or the reason why the model does not apply.
  *
- * @param isUniform whether each key is overwritten as often as the others
+ * @param isUniform whether all keys are overwritten equally often
  */
 export function expectTree(row: Row, isUniform: boolean): NonNullable<Row["model"]> {
   const { cacheBytes, engineSettings = {}, records } = row;
@@ -71,14 +81,19 @@ export function expectTree(row: Row, isUniform: boolean): NonNullable<Row["model
   });
   return {
     tableWriteAmplification: expectedWrites(shape),
-    // Nobody knows how far the values can be compressed.
+    // With compression the size is unpredictable, because the compressibility of the values is
+    // unknown.
     ...(!compress && { spaceAmplification: expectedSpace(shape) }),
-    // Filters with bits by run are not all alike.
+    // With `filterBitsByRun`, the filters differ in bits per key, which this estimate does not
+    // model.
     ...(!filterBitsByRun && { falseReads: sum(rates) / rates.length }),
   };
 }
 
-/** The mean sizes of tables in each sorted run but the last, where a get finds its key. */
+/**
+ * Returns the mean table size of each sorted run whose filter a get checks: all but the last, which
+ * holds the key.
+ */
 function tablesAsked({ stats }: Row): number[] {
   const { levels = [] } = stats as EngineStats;
   const tables = levels.flatMap(({ files, bytes }, level) => {
@@ -114,13 +129,13 @@ function whyNot(
     return count > 0 && (operation === "INSERT" || operation === "DELETE");
   });
   if (!["leveled", "tiered", "lazy-leveled"].includes(compaction)) {
-    return `the policy ${compaction} is not known to it`;
+    return `the model does not cover compaction policy ${compaction}`;
   }
   if (changesRecords) return "records were added or removed";
   if (!isUniform) return "some keys are overwritten more often than others";
-  if (row.valueBytes >= largeValueBytes) return "large values are not in the tree";
+  if (row.valueBytes >= largeValueBytes) return "large values are stored outside the tree";
   const isSteady = levelBytes.length > 0 && flushedBytes(row) >= 2 * levelBytes.at(-1)!;
-  return isSteady ? undefined : "less than twice the data was overwritten";
+  return isSteady ? undefined : "the run wrote less than twice the size of the data";
 }
 
 function flushedBytes({ stats }: Row): number {

@@ -1,4 +1,5 @@
-// Collects the events of an engine while rows run, and its figures about once a second.
+// Collects an engine's events during a measurement (one result row), and samples its statistics
+// about once a second.
 
 import type { EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -8,7 +9,10 @@ import type { Costs } from "./costs.ts";
 import type { WatchedEvent } from "./store.ts";
 
 const EVENTS_MAX = 1000;
-/** Bounds the memory for engines that never end events; no engine has so many at a time. */
+/**
+ * Bounds the memory for engines that never end their events. No correct engine has this many open
+ * at a time.
+ */
 const OPEN_MAX = 256;
 
 /** An event that has not ended. */
@@ -20,13 +24,15 @@ export interface OpenEvent {
 }
 
 /**
- * The log of an engine's events while rows run, which combines their begins and ends.
+ * Logs an engine's events during measurements, pairing the begin of each event with its end.
  *
- * I1. Only events of the last opened engine are accepted: ids are unique within one opening.
+ * Invariants:
+ * I1. Only events of the most recently opened engine are accepted, because ids are unique only
+ *     until the engine is reopened.
  * I2. An event that began before a row or ends after it is also part of the row, with a negative
- * start or without an end.
- * I3. At most OPEN_MAX events are open and at most about EVENTS_MAX are kept. Short ones are merged
- * (reports/analysis/events.ts); those that cannot be merged are counted as dropped.
+ *     start or without an end.
+ * I3. At most OPEN_MAX events are open and at most about EVENTS_MAX are kept. Short events are
+ *     merged (reports/analysis/events.ts); those that cannot be merged are counted as dropped.
  */
 export class EventLog {
   readonly #clock: Clock;
@@ -54,7 +60,10 @@ export class EventLog {
     return counts;
   }
 
-  /** Returns the `onEvent` for a newly opened engine; drops open events of the previous one. */
+  /**
+   * Returns the `onEvent` callback for a newly opened engine, and drops the open events of the
+   * previous engine.
+   */
   listen(): (event: WatchedEvent) => void {
     const opening = ++this.#opening;
     this.#open = [];
@@ -69,7 +78,7 @@ export class EventLog {
     this.#dropped = 0;
   }
 
-  /** The events of the row by start, and the number of dropped ones. */
+  /** Returns the events of the row, sorted by start time, and the number of dropped events. */
   endRow(): { readonly events: RowEvent[]; readonly dropped: number } {
     const events = mergeEvents(this.#events, EVENTS_MAX);
     const rowStartNs = this.#rowStartNs ?? 0;
@@ -96,7 +105,7 @@ export class EventLog {
 
   #end(event: WatchedEvent, nowNs: number): void {
     const at = this.#open.findIndex(({ id }) => id === event.id);
-    // The begin was dropped and counted, or never reported.
+    // The begin event was either dropped, and so already counted, or never reported.
     if (at < 0) {
       if (this.#open.length < OPEN_MAX) this.#dropped++;
       return;
@@ -113,47 +122,56 @@ export class EventLog {
       ...(detail === undefined ? {} : { detail }),
       ...(event.bytes === undefined ? {} : { bytes: event.bytes }),
     });
-    // Merging down to half keeps it rare, as its cost grows with the number of events.
+    // Merge down to half the limit so that merging is rare: its cost grows with the number of
+    // events.
     if (this.#events.length > EVENTS_MAX) this.#events = mergeEvents(this.#events, EVENTS_MAX / 2);
   }
 }
 
-/** Rounds to microseconds. */
+/** Converts to milliseconds, rounded to the microsecond. */
 function milliseconds(ns: number): number {
   return Math.round(ns / 1000) / 1000;
 }
 
 const SAMPLES_MAX = 240;
 const EVERY_NS = 1e9;
-/** A beat that is early by up to this much still takes a sample. */
+/** A heartbeat that is early by up to this much still takes a sample. */
 const SLACK_NS = 1e7;
-/** Divisor of the time: delays by samples in open loop must not reach the 99.9th percentile. */
+/**
+ * Sampling may take 1 / COST_DIVISOR of the time, so that the delays it causes in open loop do not
+ * affect the 99.9th percentile.
+ */
 const COST_PARTS = 1000;
 const WAIT_NS_MAX = 10e9;
 
-/** What the measured part of a row has cost until a sample. */
+/** Resources used from the start of the measured part up to a sample. */
 export type Spent = Partial<Pick<Costs, "cpuNs" | "deviceBytesRead" | "deviceBytesWritten">>;
 
-/** Ratios and means since the engine was opened, which counters tell for each interval. */
+/**
+ * Ratios and means since the engine was opened. They are not sampled, because the counters give
+ * them for each interval.
+ */
 const SINCE_OPEN = [
   ...["writeAmplification", "readAmplification", "spaceAmplification"],
   ...["hitLatencyNs", "missLatencyNs"],
 ];
 
-/** Figures by part, whose sum is kept. */
+/** Statistics that are broken down by category. Samples keep their totals. */
 const PARTS = ["memoryBytes", "bytesWritten", "bytesRead"] as const;
 
 /**
- * Samples an engine's figures about once a second while a row runs, also those of its own.
+ * Samples an engine's statistics, including engine-specific ones, about once a second during a
+ * measurement.
  *
- * A sample is taken between two operations, at an existing beat of the run, and the total cost is
- * stated in the row. The figures count since the engine was opened.
+ * A sample is taken between two operations, at a heartbeat of the run, and the total time spent on
+ * sampling is recorded in the row. Counters are cumulative since the engine was opened.
  *
- * I1. There are at most SAMPLES_MAX samples: when there are more, every second one is dropped, and
- * the interval doubles. The first and the last always stay.
- * I2. Samples take at most about 1 / COST_PARTS of the time between them, unless they would become
- * older than WAIT_NS_MAX. The cheaper of the last two counts, so that a single slow one has no
- * effect.
+ * Invariants:
+ * I1. There are at most SAMPLES_MAX samples: when there are more, every second sample is dropped
+ *     and the interval doubles. The first and the last are always kept.
+ * I2. Sampling takes at most about 1 / COST_DIVISOR of the time, unless that would put samples more
+ *     than WAIT_NS_MAX apart. The cheaper of the last two samples sets the interval, so that a
+ *     single slow sample has no effect.
  */
 export class SampleSeries {
   readonly #clock: Clock;
@@ -168,7 +186,7 @@ export class SampleSeries {
     this.#clock = clock;
   }
 
-  /** Time after the first sample. */
+  /** The start of the row, just after the first sample was taken. */
   get rowStartNs(): number {
     return this.#rowStartNs;
   }
@@ -190,11 +208,11 @@ export class SampleSeries {
   }
 
   /**
-   * Reads all figures, keeps those that are numbers, and returns all. Returns undefined when the
-   * engine failed; it is then not sampled again in this row, since a failed sample must not end the
-   * run.
+   * Reads the engine's statistics, stores the numeric ones as a sample, and returns all of them. If
+   * reading fails, returns undefined and stops sampling for this row, because a failed sample must
+   * not end the run.
    *
-   * @param spent costs that the sample has too
+   * @param readUsage returns resource usage to add to the sample
    */
   take(nowNs: number, read: () => EngineStats, spent: () => Spent = () => ({})) {
     const beganNs = this.#clock.now();
@@ -235,14 +253,14 @@ function numbersOf(stats: EngineStats): Record<string, number> {
     const parts = stats[name];
     if (parts !== undefined) numbers[name] = sumOfParts(parts);
   }
-  // What compactions write is a figure of its own.
+  // Keep the written bytes by category too, so that compaction writes can be shown separately.
   for (const [part, bytes] of Object.entries(stats.bytesWritten ?? {})) {
     numbers[`bytesWritten.${part}`] = bytes;
   }
   return numbers;
 }
 
-/** Sums up a figure over its parts. */
+/** Returns the total of a statistic that is broken down by category. */
 export function sumOfParts(parts: Readonly<Record<string, number>>): number {
   let sum = 0;
   for (const part of Object.values(parts)) sum += part;

@@ -1,10 +1,11 @@
-// Observes one engine during a suite: its events, about once a second its figures, and what the
-// measured part of a row costs. It adds no work to single operations.
+// Observes one engine during a suite: logs its events, samples its statistics about once a second,
+// and measures the resource usage of the measured part of each result row. It adds no work to
+// individual operations.
 //
-//  - To open an engine, pass `opened()` to it.
-//  - To run a row, call `begin`, then `beat` about ten times per second, and `end`.
-//  - Call `beginMeasurement` after `begin`, or when the warm-up is over.
-//  - An observer (`--watch`) is called about once a second with the latest sample.
+// - When opening an engine, pass `createEventListener()` as its `onEvent`.
+// - For each row, call `begin`, then `onHeartbeat` about ten times per second, and finally `end`.
+// - Call `beginMeasurement` after `begin`, or when the warm-up is over.
+// - An observer (`--watch`) is called about once a second with the latest sample.
 
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -15,15 +16,15 @@ import type { Progress } from "./progress.ts";
 import type { OtherMeasured, WatchedEvent } from "./store.ts";
 import { EventLog, type OpenEvent, SampleSeries, type Spent } from "./watch-series.ts";
 
-/** Slightly less than a second, since beats may be early. */
+/** Slightly less than a second, since heartbeats may be early. */
 const STATE_EVERY_NS = 0.99e9;
 
-/** Observations that a row keeps; empty ones are absent. */
+/** The observations that are stored in a result row. Empty fields are omitted. */
 export type Watched = Pick<Row, "events" | "eventsDropped" | "samples" | "samplingMs" | "costs">;
 
 type WatchedStore = Pick<Engine, "stats"> & Pick<OtherMeasured, "isElsewhere">;
 
-/** The state of a running row for an observer. */
+/** The state of a running measurement, as passed to an observer. */
 export interface LiveState {
   /** Progress with the rate since the previous state. */
   readonly progress: Progress;
@@ -32,9 +33,12 @@ export interface LiveState {
   /** 99th percentile of the last completed interval; undefined without latencies. */
   readonly p99Ns: number | undefined;
   readonly stats: EngineStats;
-  /** Age of the figures: an engine that reports them slowly is not asked every second. */
+  /**
+   * Age of `stats`. An engine that is slow to report its statistics is sampled less than once a
+   * second.
+   */
   readonly statsAgeMs: number;
-  /** Figures of the previous state, or of the start of the row. */
+  /** The statistics of the previous state, or those at the start of the row. */
   readonly previousStats: EngineStats | undefined;
   /** Background work in progress, the oldest first. */
   readonly work: readonly { readonly kind: string; readonly detail: string; ms: number }[];
@@ -48,21 +52,28 @@ export class Watch {
   readonly #clock: Clock;
   readonly #events: EventLog;
   readonly #samples: SampleSeries;
-  /** Processes that the store runs in, set by who has started them; else it is this one. */
+  /**
+   * The processes that run the store, set by the code that started them. Undefined means this
+   * process.
+   */
   processes: readonly ProcessAccounts[] | undefined;
   readonly #accounts: ProcessAccounts | undefined;
   #meter: CostMeter | ProcessCosts | undefined;
-  /** Bytes that users had written when the measurement began. */
+  /** Bytes that clients had written when the measurement began. */
   #userBytesFrom: number | undefined;
   #engine: WatchedStore | undefined;
   #last: { readonly succeeded: number; readonly elapsedNs: number } | undefined;
   #stateDueNs = 0;
-  /** Figures of the last sample, and below those of the last state. */
+  /**
+   * Statistics of the latest sample. `#lastStats` holds those of the state that was last reported.
+   */
   #stats: EngineStats = {};
   #statsNs = 0;
   #lastStats: EngineStats | undefined;
 
-  /** @param accounts what the system tells about this process; the default is what it does tell */
+  /**
+   * @param counters the resource counters of this process; the default reads them from the system
+   */
   constructor(clock: Clock, accounts?: ProcessAccounts) {
     this.#clock = clock;
     this.#accounts = accounts;
@@ -70,7 +81,7 @@ export class Watch {
     this.#samples = new SampleSeries(clock);
   }
 
-  /** Returns the `onEvent` for an engine that is about to be opened. */
+  /** Returns the `onEvent` callback for an engine that is about to be opened. */
   opened(): (event: WatchedEvent) => void {
     return this.#events.listen();
   }
@@ -88,7 +99,7 @@ export class Watch {
     this.#events.beginRow(rowStartNs);
   }
 
-  /** Starts the costs of the row, which exclude the warm-up. */
+  /** Starts measuring resource usage, which excludes the warm-up. */
   beginMeasurement(): void {
     const engine = this.#engine;
     if (engine === undefined) return;
@@ -97,7 +108,7 @@ export class Watch {
     else if (engine.isElsewhere !== true) this.#meter = new CostMeter(this.#accounts);
   }
 
-  /** Call about ten times per second. `p99Ns` is called only for an observer. */
+  /** Call about ten times per second. `p99Ns` is called only if there is an observer. */
   beat(nowNs: number, progress: Progress, p99Ns: () => number | undefined = () => undefined): void {
     const engine = this.#engine;
     if (engine === undefined) return;
@@ -121,7 +132,7 @@ export class Watch {
   end(): Watched {
     const engine = this.#engine;
     if (engine === undefined) return {};
-    // First, since all that follows is work of the harness.
+    // Stop the meter first, because everything below is work of the harness.
     const costs = this.#meter?.end();
     this.#meter = undefined;
     this.#engine = undefined;
@@ -167,7 +178,10 @@ function spentIn(costs: Costs | undefined): Spent {
   return { cpuNs, ...(deviceBytesRead !== undefined && { deviceBytesRead, deviceBytesWritten }) };
 }
 
-/** Undefined when the engine does not count them, or fails to say: that must not end the run. */
+/**
+ * Returns undefined if the engine does not count these bytes, or if reading its statistics fails,
+ * which must not end the run.
+ */
 function userBytesOf(engine: WatchedStore): number | undefined {
   try {
     return engine.stats().userBytesWritten;

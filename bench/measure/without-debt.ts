@@ -1,17 +1,22 @@
-// Writes that wait until the engine has no compaction due.
+// Wraps an engine so that each write waits until there is no compaction debt.
 //
-// At full speed an LSM tree puts its compactions off, so that it writes less and takes more space
-// than it does in the long run. Published figures of amplification are of stores that keep up.
+// At full speed an LSM tree postpones compactions, so it writes less and uses more space than it
+// would in the long run. Published amplification values are for stores whose compactions keep up.
 
 import type { Batch, Engine, MaybePromise } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Timer } from "./timer.ts";
 
 const CHECK_NS = 1e6;
-/** An engine whose debt does not fall for so long will not go on by itself. */
+/**
+ * If the debt does not fall for this long, compaction has stalled, and the write proceeds anyway.
+ */
 const STILL_NS_MAX = 10e9;
 
-/** Works as the engine but for its writes. One that compacts on writes has none to wait for. */
+/**
+ * Returns a proxy of the engine whose writes wait for compactions. An engine that compacts only
+ * during writes is returned unchanged, because waiting would not reduce its debt.
+ */
 export function withoutDebt(engine: Engine, timer: Timer, clock: Clock): Engine {
   if (engine.supports.compactsOnWrites) return engine;
   const debtBytes = () => engine.stats().compactionDebtBytes ?? 0;
@@ -23,7 +28,10 @@ export function withoutDebt(engine: Engine, timer: Timer, clock: Clock): Engine 
       if (left < lowest) [lowest, sinceNs] = [left, clock.now()];
     }
   };
-  /** @param copy what is written, since the caller uses its buffers again */
+  /**
+   * @param copy copies the arguments and returns the deferred write, because the caller reuses its
+   *        buffers
+   */
   const write = (now: () => MaybePromise<void>, copy: () => () => MaybePromise<void>) => {
     return debtBytes() === 0 ? now() : settled().then(copy());
   };

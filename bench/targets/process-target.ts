@@ -1,5 +1,5 @@
-// Clusters of processes as the target of a run: a running cluster, or nodes that are started for
-// the run, with injected faults.
+// Run targets for clusters whose nodes are separate processes: either a cluster that is already
+// running, or nodes that are started for the run and can have faults injected.
 
 import { ClusterError } from "../../cluster/errors.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
@@ -65,7 +65,8 @@ export async function processesTarget(parts: RunTargetParts): Promise<RunTarget>
   const links = canCut ? new NodeLinks(dir, { clock, timer }) : undefined;
   const groups = new MemoryGroups(run.memoryBytes);
   const started = await StartedCluster.start(dir, shape, { timer, links, groups });
-  // With faults nodes come and go, and take what is known of them along.
+  // Resource usage is measured only in runs without faults, because the counters of a node are lost
+  // when its process exits.
   if (run.faults.length === 0) watch.processes = started.processIds.map((id) => accountsOf(id));
   const faults = new RealFaults(started, timer);
   const end = async () => {
@@ -101,7 +102,10 @@ export async function processesTarget(parts: RunTargetParts): Promise<RunTarget>
   }
 }
 
-/** The file defines the requests to a running cluster, and the cluster itself its settings. */
+/**
+ * Connects to a running cluster. The experiment file defines the requests, but the replication and
+ * durability settings come from the cluster itself.
+ */
 export async function remoteTarget(parts: RunTargetParts): Promise<RunTarget> {
   const addresses = parts.run.addresses!;
   const connected = await connectClients(parts, addresses, parts.credentials);
@@ -120,7 +124,7 @@ export async function remoteTarget(parts: RunTargetParts): Promise<RunTarget> {
   return { ...(await connectedTarget({ ...parts, run }, connected, cluster, load)), durability };
 }
 
-/** Closes the connections if the load has no source. */
+/** Starts the load generators. Closes the connections if the generators fail to start. */
 async function loadFrom(
   parts: RunTargetParts,
   addresses: readonly string[],
@@ -142,7 +146,7 @@ async function connectedTarget(
   { measure, end }: LoadSources,
 ): Promise<RunTarget> {
   const centres = clientCentres(keyspace.replicas);
-  // Only a process that sends all requests itself can tell which reads are stale.
+  // Stale reads can be detected only if this process sends all the requests.
   const oracle =
     measure === undefined ? new StalenessOracle(clock, keepsSiblings(cluster), centres) : undefined;
   const module = remoteClusterModule(connections, keyspace, cluster, peers, oracle);
@@ -164,7 +168,7 @@ async function connectedTarget(
   };
 }
 
-/** Injects faults at their times into a cluster of processes while it is measured. */
+/** Injects scheduled faults into a cluster of processes during the measurement. */
 class RealFaults extends ScheduledFaults {
   readonly #cluster: StartedCluster;
 
@@ -207,16 +211,18 @@ class RealFaults extends ScheduledFaults {
   }
 }
 
-// Nodes started for a measurement: processes on this machine with their data in a new folder, which
-// is removed afterwards.
+// A temporary cluster for one measurement. Its nodes are local processes that keep their data in a
+// new directory, which is removed afterwards.
 //
-//  I1. No node outlives `close`, or this process, however it ends.
+// Invariant: no node outlives `close` or this process, however this process exits.
 
 const WAIT_MS = 20;
 
 interface NodeWorld {
   readonly timer: Timer;
-  /** Undefined if the nodes reach each other directly. */
+  /**
+   * Proxies between the nodes, used to inject partitions; undefined if the nodes connect directly.
+   */
   readonly links: NodeLinks | undefined;
   readonly groups: MemoryGroups;
 }
@@ -240,7 +246,8 @@ class StartedCluster {
   }
 
   /**
-   * Resolves when all nodes serve. If one fails to start, ends all and rejects with ClusterError.
+   * Starts the cluster, and resolves when all nodes are serving. If a node fails to start, stops
+   * all nodes and rejects with ClusterError.
    */
   static async start(
     dir: string,
@@ -275,28 +282,30 @@ class StartedCluster {
     return nodesIn(this.#dir).map(({ address }) => address);
   }
 
-  /** Names of nodes, given by their own names or those of their data centres. */
+  /** Resolves a list of node names and data centre names to node names. */
   nodesOf(names: readonly string[]): string[] {
     const all = nodesIn(this.#dir);
     return all.filter(({ id, dc }) => names.includes(id) || names.includes(dc)).map(({ id }) => id);
   }
 
-  /** Rejects with the errors of `startNodeProcess`. */
+  /** Starts a node. Rejects with the errors of `startNodeProcess`. */
   async startNode(id: string): Promise<void> {
     if (this.#isClosing) return;
     this.#pids.set(id, (await startNodeProcess(this.#dir, id, this.#parent)).pid);
-    // `close` has already ended the other nodes, and would miss this one.
+    // If `close` ran while this node was starting, it stopped only the other nodes.
     if (this.#isClosing) this.#signal(id, "SIGKILL");
   }
 
-  /** SIGTERM shuts the node down in order, SIGKILL at once. Resolves when it has ended. */
+  /**
+   * Stops a node, gracefully with SIGTERM or immediately with SIGKILL. Resolves when it has exited.
+   */
   async endNode(id: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.#signal(id, signal);
     while (pidOf(this.#dir, id) !== undefined) await this.#sleep(WAIT_MS);
     this.#pids.delete(id);
   }
 
-  /** Pauses the node until `goOn`. */
+  /** Suspends the node until `resumeNode` is called. */
   pauseNode(id: string): void {
     this.#signal(id, "SIGSTOP");
   }
@@ -305,7 +314,9 @@ class StartedCluster {
     this.#signal(id, "SIGCONT");
   }
 
-  /** Nothing passes between these nodes and the others until `heal`; clients reach all of them. */
+  /**
+   * Partitions these nodes from the rest until `heal` is called. Clients can still reach all nodes.
+   */
   async cut(ids: readonly string[]): Promise<void> {
     await this.#links!.cut(ids);
   }
@@ -319,7 +330,10 @@ class StartedCluster {
     loseData(this.#dir, id);
   }
 
-  /** Adds a node in the first data centre, which takes its share. Rejects with ClusterError. */
+  /**
+   * Adds a node to the first data centre and moves part of the data to it. Rejects with
+   * ClusterError.
+   */
   async join(): Promise<void> {
     const [first] = nodesIn(this.#dir);
     const [node] = await addNodes(this.#dir, 1, { dc: first!.dc, racks: [] }, this.#parent!);
@@ -334,7 +348,10 @@ class StartedCluster {
     return this.#change({ leave: [id] });
   }
 
-  /** Ends all faults. Resolves when no node lacks any of its data. */
+  /**
+   * Heals partitions, resumes suspended nodes and restarts stopped nodes. Resolves when no node is
+   * missing any of its data.
+   */
   async startAll(): Promise<void> {
     await this.#links?.healAll();
     for (const id of this.#pids.keys()) this.goOn(id);
@@ -344,7 +361,7 @@ class StartedCluster {
     await untilWhole(this.#timer, nodesIn(this.#dir), hasEnded);
   }
 
-  /** Rejects with ENGINE_UNAVAILABLE if a node could not do its compactions. */
+  /** Rejects with ENGINE_UNAVAILABLE if a compaction failed on any node. */
   async checkCompactions(): Promise<void> {
     for (const address of this.addresses) {
       const { compactionFailures } = await askNode(address, (admin) => admin.status());
@@ -355,13 +372,14 @@ class StartedCluster {
 
   async close(): Promise<void> {
     this.#isClosing = true;
-    // The data is removed next. To stop in order, nodes would wait for those that do not answer.
+    // Use SIGKILL: the data is about to be removed, and a graceful shutdown would wait for
+    // unresponsive nodes.
     await stopAll(this.#dir, (ms) => this.#sleep(ms), "SIGKILL");
     await this.#links?.close();
     this.#groups.close();
   }
 
-  /** Sends a change of the ring to any running node. */
+  /** Sends a membership change to any running node. */
   async #change(request: Parameters<AdminClient["change"]>[0]): Promise<void> {
     const up = nodesIn(this.#dir).find(({ id }) => pidOf(this.#dir, id) !== undefined);
     const { address } = up ?? nodesIn(this.#dir)[0]!;
@@ -375,7 +393,7 @@ class StartedCluster {
     try {
       process.kill(pid, signal);
     } catch {
-      // The node has ended by itself.
+      // The node has already exited.
     }
   }
 

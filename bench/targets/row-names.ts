@@ -1,4 +1,4 @@
-// Names of clusters in rows.
+// Builds the name under which a cluster appears in result rows.
 
 import type { StoreModule } from "../measure/store.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
@@ -16,7 +16,10 @@ const PLACES: Readonly<Record<TargetKind, string>> = {
   computed: "",
 };
 
-/** Names for the rows of a cluster; different settings give different names. */
+/**
+ * Returns the name and settings that identify a cluster in result rows. Different settings produce
+ * different names.
+ */
 export function rowNames(
   { engine, engineSettings, target, clients }: PlannedRun,
   cluster: MeasuredCluster,

@@ -1,6 +1,6 @@
-// The target of a run: the store, and its clock. Engines are defined here, clusters in this process
-// in cluster-target.ts, those of processes in process-target.ts, and those in virtual time in
-// virtual-target.ts.
+// The target of a run is the store under test together with its clock. This file defines the
+// interface and the target for a single engine. In-process clusters are in cluster-target.ts,
+// multi-process clusters in process-target.ts, and simulated clusters in virtual-target.ts.
 
 import { ClusterError } from "../../cluster/errors.ts";
 import type { Durability } from "../../engines/engine.ts";
@@ -32,92 +32,124 @@ import type { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
 import { startLoadSources } from "./load-sources.ts";
 
-/** Parts for a target in real time. */
+/** Options for creating a target that runs in real time. */
 export interface RunTargetParts {
   readonly run: PlannedRun;
-  /** The folder of an engine, if it stays. */
+  /** The engine's data directory, if it is kept after the run. */
   readonly kept?: KeptFolder | undefined;
-  /** Whether what it flushes must survive a loss of power. Default: false. */
+  /**
+   * Whether this is a sampling trial of `ringbench choose`, in which flushed data must survive a
+   * power loss. Default: false.
+   */
   readonly isSample?: boolean;
   readonly clock: Clock;
   readonly timer: Timer;
   readonly dataDir: DataDir;
   readonly watch: Watch;
-  /** Tells the user one line. */
+  /** Prints a one-line warning for the user. */
   readonly warn: (line: string) => void;
   /** Receives the output of local agents. */
   readonly onOutput?: OnOutput | undefined;
-  /** Send the load of a running cluster instead of this process. */
+  /** Agents that send the load to a running cluster in place of this process. */
   readonly agents?: Agents | undefined;
-  /** Send the load of an engine beside this thread, for one target after the other. */
+  /** Worker threads that generate additional load for an engine. They are reused across targets. */
   readonly threads?: GeneratorThreads | undefined;
-  /** Files of the certificate for a running cluster, and what it makes. */
+  /**
+   * Location of the TLS certificate files for a running cluster. `credentials` is loaded from them.
+   */
   readonly tls?: string | undefined;
   readonly credentials?: Credentials | undefined;
 }
 
-/** What a store promises of its reads, with the checker, which engines alone do without. */
+/**
+ * A store's consistency guarantee and its checker. The checker is passed in so that single-engine
+ * runs need not load it.
+ */
 interface JudgedPromise {
   readonly name: StorePromise;
   readonly judge: (history: HistoryLog) => Linearizable;
 }
 
-/** A store with judged reads. */
+/** A store whose reads are checked for consistency. */
 export interface JudgedStore {
   /** Client for the final reads of every key. */
   readonly client: StoreClient;
   /** Detects stale reads. */
   readonly oracle: StalenessOracle;
-  /** Undefined where the quorums decide what reads see. */
+  /**
+   * The consistency guarantee to check; undefined if consistency depends on the quorum settings.
+   */
   readonly promise?: JudgedPromise | undefined;
-  /** Whether no acknowledged write may be lost, whatever reads see. */
+  /**
+   * Whether the store guarantees that no acknowledged write is lost, even if reads can be stale.
+   */
   readonly keepsWrites?: boolean | undefined;
 }
 
 export interface RunTarget {
-  /** Description of the store for the row. */
+  /** Describes the store in the result row. */
   readonly module: Pick<StoreModule, "name" | "version" | "cluster" | "notes">;
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Undefined for a single engine. */
+  /** Present if reads are checked for consistency; always undefined for a single engine. */
   readonly judged: JudgedStore | undefined;
-  /** Lets an empty store be loaded, as fast as its records survive, and flushes it. */
+  /**
+   * Calls `load` on the empty store, at the weakest durability that retains the records, then
+   * flushes.
+   */
   fill(load: (store: MeasuredStore) => Promise<void>): Promise<void>;
-  /** The store as it is measured, with its records. An engine is opened at this durability. */
+  /**
+   * Returns the loaded store, ready to be measured. An engine is opened with the given durability.
+   */
   open(durability: Durability): Promise<MeasuredStore>;
-  /** Closes the store until `open`, and returns its folder. Absent where the files are not ours. */
+  /**
+   * Closes the store until the next `open`, and returns its data directory. Absent if ringbench
+   * does not own the store's files.
+   */
   shut?(): Promise<string>;
-  /** Ends the store with its records. Called also when `fill` or `open` has failed. */
+  /** Shuts down the store and releases its data. Also called after `fill` or `open` has failed. */
   close(): Promise<void>;
-  /** Virtual time passes only within this call, which has all work on the store. */
+  /**
+   * Runs `work` while advancing virtual time. All access to a simulated store must happen inside
+   * it.
+   */
   readonly live?: <T>(work: () => Promise<T>) => Promise<T>;
-  /** Whether an earlier start has left its records, which a run then finds as they are. */
+  /**
+   * Whether the store still holds the records of an earlier trial, so that it need not be loaded.
+   */
   readonly isLeft?: boolean;
-  /** Sends the measured load from several generators; absent for one, in this thread. */
+  /**
+   * Sends the measured load from several generators. Absent if this thread is the only generator.
+   */
   readonly measure?: (...given: [...Parameters<MeasureShared>, PlannedRun]) => Promise<Measured>;
-  /** Starts the times of the faults. @throws ClusterError CLUSTER_SETTINGS for unsupported ones */
+  /**
+   * Schedules the faults, relative to now.
+   *
+   * @throws ClusterError CLUSTER_SETTINGS if the target does not support one of the faults
+   */
   injectFaults(faults: readonly RunFault[]): void;
   /**
    * Resolves when all nodes are back, so that lost writes can be distinguished from unreachable
-   * ones. Absent if nodes never leave. Rejects when a fault could not be injected.
+   * ones. Absent if nodes never go down. Rejects when a fault could not be injected.
    */
   recovered?(): Promise<void>;
-  /** Throws if the system has ended a process of the store for its limit of memory. */
+  /** Throws if the operating system killed a store process for exceeding its memory limit. */
   checkMemory?(): void;
   /** Durability of a running cluster, which overrides that of the run. */
   readonly durability?: Durability;
   /** Measured latencies between nodes; undefined if unknown. */
   latencies?(): LatencyModel | undefined;
-  /** Time from an acknowledgement to the next request of its client, for both ways together. */
+  /** Time from an acknowledgement to the client's next request: one client round trip. */
   readonly clientTripMs?: number;
   /** Simulated one-way latency between distant replicas; absent or 0 if all are close. */
   readonly oneWayMs?: number;
 }
 
 /**
- * The workload of a run, from which all who send it make their own.
+ * Describes the workload of a run as plain data, from which each load generator builds its own
+ * copy.
  *
- * @param changes what runs on the same records have done before
+ * @param changes the inserts and deletes that earlier runs made on the same records
  */
 export function sharedWorkloadOf(
   { workload, seed, clients }: Pick<PlannedRun, "workload" | "seed" | "clients">,
@@ -128,17 +160,20 @@ export function sharedWorkloadOf(
   const values = { valueBytes, ...(compressionRatio !== undefined && { compressionRatio }) };
   if (workload.core !== undefined) return workload.core;
   if (workload.dbBench !== undefined) {
-    // Its inserts may replace records.
+    // The inserts of a db_bench benchmark may overwrite existing records, so `changes` is ignored.
     const { records } = workload;
     return { dbBench: { benchmark: name, records, operations, seed, ...values } };
   }
   const { records, properties } = afterChanges(workload, changes);
-  // The warm-up inserts too, so the generators must leave room for it.
+  // The warm-up also inserts records, so the key generators must be sized to include it.
   const sizes = { records, operations: operations + warmupOperations, ...values, properties };
   return { name, options: { ...sizes, seed, clients, centres }, trace: workload.trace };
 }
 
-/** `mix` wants to know more of its records than their number. */
+/**
+ * Adjusts a workload for earlier inserts and deletes. `mix` needs both counts; other workloads need
+ * only the new number of records.
+ */
 function afterChanges(
   { name, records, properties }: RunWorkload,
   { inserted, deleted }: RecordChanges,
@@ -149,7 +184,7 @@ function afterChanges(
   return { records, properties: { ...properties, ...history } };
 }
 
-/** For a store that is measured as it was opened for loading. */
+/** Returns `fill` and `open` for a store that stays open between loading and measuring. */
 export function stayingOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "open"> {
   return {
     fill: async (load) => {
@@ -160,7 +195,7 @@ export function stayingOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "ope
   };
 }
 
-/** Measures one engine in this process. */
+/** Creates the target for a single engine in this process. */
 export async function engineTarget(parts: RunTargetParts): Promise<RunTarget> {
   const { run, kept, dataDir } = parts;
   const engine = await loadMeasured(run.engine);
@@ -211,10 +246,10 @@ export function openedTarget<S extends MeasuredStore>(module: StoreModule<S>, pa
   } satisfies RunTarget;
 }
 
-/** A store that stays: a load fills it, and later runs find it as it was left. */
+/** A store that persists between commands: a load fills it, and later runs reuse its records. */
 export interface KeptStore {
   readonly module: StoreModule;
-  /** Only of a running cluster or database. */
+  /** Where load generators connect. Present only for a running cluster or database. */
   readonly place?: LoadPlace;
 }
 
@@ -223,7 +258,8 @@ export function keptTarget(
   parts: OpenedParts & Pick<RunTargetParts, "tls" | "onOutput">,
 ): RunTarget {
   const { fill, ...others } = openedTarget(module, parts);
-  // A module of a running store is one connection, which does not come back once it is closed.
+  // The module of a running store wraps a single connection that cannot be reopened, so the store
+  // must stay open after it is loaded.
   const fillOpen: RunTarget["fill"] = async (load) => {
     await stayingOpen(await others.open(parts.run.durability)).fill(load);
   };
@@ -242,11 +278,12 @@ export function keptTarget(
 }
 
 export function unableTo({ kind }: RunFault, target: string): ClusterError {
-  const text = `the fault ${kind} cannot be made on target ${target}: leave it out, or try sim`;
+  const text =
+    `fault ${kind} is not supported on target ${target}: ` + "remove the fault, or use target sim";
   return new ClusterError("CLUSTER_SETTINGS", text);
 }
 
-/** Refuses all faults, for targets that do not support any. */
+/** Returns an `injectFaults` that rejects every fault, for targets without fault injection. */
 export function refusingFaults({ target }: PlannedRun): RunTarget["injectFaults"] {
   return ([fault]) => {
     if (fault !== undefined) throw unableTo(fault, target);

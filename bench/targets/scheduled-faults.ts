@@ -1,4 +1,4 @@
-// Injects the faults of a run at their times, while it is measured.
+// Base class that injects the faults of a run at their scheduled times during the measurement.
 
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
@@ -16,7 +16,7 @@ export abstract class ScheduledFaults {
     this.#timer = timer;
   }
 
-  /** Starts the clock for the times of the faults. */
+  /** Schedules the faults, relative to now. */
   begin(faults: readonly RunFault[]): void {
     for (const fault of faults) this.at(fault.atMs, () => this.inject(fault));
   }
@@ -31,7 +31,8 @@ export abstract class ScheduledFaults {
   protected abstract inject(fault: RunFault): Promise<void>;
 
   protected at(delayMs: number, act: () => Promise<void>): void {
-    // An injection that was in progress at the end may ask for its removal.
+    // An injection that was still in progress when `end` was called may try to schedule its
+    // removal.
     if (this.#hasEnded) return;
     const cancel = this.#timer.after(delayMs * 1e6, () => {
       const work = act()

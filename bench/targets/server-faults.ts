@@ -1,4 +1,4 @@
-// Faults of the servers of a store, which were started for the run.
+// Injects faults into the database servers that were started for a run.
 
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
@@ -9,7 +9,7 @@ export class ServerFaults extends ScheduledFaults {
   readonly #servers: LocalServers;
   readonly #onPromoted: () => Promise<void>;
 
-  /** @param onPromoted called when another server takes the writes */
+  /** @param onPromoted called after a replica has been promoted to primary */
   constructor(servers: LocalServers, timer: Timer, onPromoted: () => Promise<void>) {
     super(timer);
     this.#servers = servers;
@@ -38,7 +38,7 @@ export class ServerFaults extends ScheduledFaults {
     }
   }
 
-  /** Ends all faults. Rejects with the first that could not be injected. */
+  /** Removes all faults. Rejects with the error of the first failed injection, if any. */
   async recover(): Promise<void> {
     await this.end();
     await this.#servers.recover();

@@ -1,5 +1,5 @@
-// A store that people run as the target of a run: one that runs already, or servers that are
-// started for it and get its faults.
+// The run target for an external database such as Redis or PostgreSQL: either one that is already
+// running, or local servers that are started for the run and can have faults injected.
 
 import { completeOptions } from "../../engines/options.ts";
 import { knownNames, quoted } from "../../workloads/nearest.ts";
@@ -83,7 +83,7 @@ export async function storeTarget(parts: RunTargetParts): Promise<RunTarget> {
       close: async () => {
         await end();
         await faults?.end();
-        // Servers of this run take their data along.
+        // Servers that were started for this run need no cleanup: their data is removed with them.
         if (servers === undefined && store.space === undefined) {
           await now.clear().catch((error) => parts.warn(left(use, error)));
         }
@@ -104,8 +104,8 @@ export async function storeTarget(parts: RunTargetParts): Promise<RunTarget> {
 }
 
 /**
- * Connects to the stores of these runs that run already, and resolves to their places, without
- * passwords. Rejects with StoreError if one of them cannot be measured.
+ * Test-connects to the already running stores that these runs use, and resolves to their addresses
+ * without passwords. Rejects with StoreError if a store cannot be measured.
  */
 export async function tryStores(runs: readonly PlannedRun[]): Promise<string[]> {
   const places = new Set<string>();
@@ -129,9 +129,12 @@ export async function tryStores(runs: readonly PlannedRun[]): Promise<string[]> 
   return [...places];
 }
 
-/** The store may have died. The figures stay, and its records wait. */
+/**
+ * Formats the warning for records that could not be removed. The store may have crashed, so this
+ * does not invalidate the results.
+ */
 function left({ space }: StoreUse, { message }: Error): string {
-  const cure = `\`ringbench stores clear --space ${space} --store ADDRESS\` removes them`;
+  const cure = `run \`ringbench stores clear --space ${space} --store ADDRESS\` to remove them`;
   return `the records of ringbench:${space} are still in the store: ${cure} (${message})`;
 }
 
@@ -145,13 +148,18 @@ function startServersOf({ run, clock, timer, dataDir }: RunTargetParts, kind: Lo
   return start(dataDir.emptyDir("servers"), shape, { clock, timer });
 }
 
-/** A server that runs already has a durability of its own. */
+/** Returns a note if the server's configured durability differs from the requested one. */
 function otherLevel({ durability: asked }: PlannedRun, { durability }: ServedStore): string[] {
   if (durability === asked) return [];
-  return [`the server is set to durability ${durability}, and the experiment asks for ${asked}`];
+  return [
+    `the server is configured for durability ${durability}, but the experiment requests ${asked}`,
+  ];
 }
 
-/** Rejects with STORE_ADDRESS, and with STORE_LEVEL for a level that the store does not know. */
+/**
+ * Rejects with STORE_ADDRESS for an invalid address, and with STORE_LEVEL for an unknown
+ * consistency level.
+ */
 async function useOf(run: PlannedRun, address: string): Promise<StoreUse> {
   const { kinds } = makeWorkload(sharedWorkloadOf(run));
   const levels = await levelsOf(run.store!, address);
@@ -159,7 +167,10 @@ async function useOf(run: PlannedRun, address: string): Promise<StoreUse> {
   return { space: run.store!.space ?? newSpace(), ...levels, clients: run.clients, scans };
 }
 
-/** Rejects like `storeTarget` for an address or a level that cannot be, and asks no server. */
+/**
+ * Validates the address and consistency levels without contacting a server. Rejects with the same
+ * errors as a run would.
+ */
 export async function checkStore(store: PlannedStore): Promise<void> {
   await levelsOf(store, store.address ?? `${store.start}://127.0.0.1`);
 }
@@ -175,7 +186,9 @@ async function levelsOf({ reads, writes }: PlannedStore, address: string) {
 function levelOf(what: string, given: string | undefined, known: readonly string[]): string {
   if (given === undefined) return known[0]!;
   if (known.includes(given)) return given;
-  const text = `the store has no level of ${what} ${quoted(given)}; ${knownNames(given, known)}`;
+  const text =
+    `unknown consistency level ${quoted(given)} for ${what} on this store; ` +
+    `${knownNames(given, known)}`;
   throw new StoreError("STORE_LEVEL", text);
 }
 
@@ -184,7 +197,10 @@ async function connect(address: string, use: StoreUse): Promise<ServedStore> {
   return kind.connect(url, use);
 }
 
-/** The store as it is reached now: after a promotion another server takes the requests. */
+/**
+ * The current connection to the store. It is replaced after a failover, when another server handles
+ * the requests.
+ */
 class CurrentStore {
   readonly clients: readonly StoreClient[];
   readonly #open: () => Promise<ServedStore>;

@@ -1,4 +1,5 @@
-// A cluster in virtual time as the target of a run, with the latencies of its messages.
+// The run target for a simulated cluster, which runs in virtual time with modelled message
+// latencies.
 
 import { type ClientOptions, limitsOf } from "../../cluster/client/options.ts";
 import { ClusterClient } from "../../cluster/client.ts";
@@ -38,7 +39,7 @@ import { judgedCluster } from "./cluster-target.ts";
 import { rowNames } from "./row-names.ts";
 import { type RunTarget, stayingOpen, unableTo } from "./run-target.ts";
 
-/** @param model latencies of messages. */
+/** @param model the latency distributions of messages between nodes */
 export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promise<RunTarget> {
   const cluster = run.cluster!;
   const engine = await loadMeasured(run.engine);
@@ -82,7 +83,7 @@ export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promi
     }),
     // The loaded records must reach distant replicas before the measurement reads them there.
     flush: () => new Promise((resolve) => void time.timer.after(2e6 * oneWayMs, resolve)),
-    // The cluster ends with its virtual time.
+    // There is nothing to close: the cluster stops when the simulation ends.
     close: async () => {},
   };
   return {
@@ -90,7 +91,7 @@ export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promi
     module: {
       ...rowNames(run, cluster),
       version: engine.version.bind(engine),
-      notes: ["real nodes in virtual time: latencies are those of the network that was simulated"],
+      notes: ["real node code in virtual time: latencies come from the simulated network"],
     },
     judged: judgedCluster(() => clients[0]!, oracle, cluster),
     ...stayingOpen(measured),
@@ -149,9 +150,10 @@ function simulated(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] 
 // The cluster consists of real nodes on simulated machines, disks and networks. The speed of
 // virtual time depends only on the number of events.
 //
-//  I1. All work on the cluster happens within `live`: virtual time passes only there.
+// Invariant: all work on the cluster happens inside `runSimulation`, because virtual time advances
+// only there.
 
-/** Exceeds every measurement. */
+/** Longer than any measurement. */
 const FOR_EVER_MS = 1e9;
 
 interface Parts {
@@ -160,6 +162,7 @@ interface Parts {
   readonly keyspace: Keyspace;
   readonly random: Random;
   readonly delayOf: DelayOf;
+  /** Additional latency between data centres; undefined if there is none. */
   readonly distanceOf: DistanceOf | undefined;
 }
 
@@ -167,16 +170,17 @@ function worldOf(
   { engineSettings, cacheBytes }: PlannedRun,
   { engine, ring, keyspace, ...parts }: Parts,
 ) {
-  /** By node and keyspace, since the last start of their node. */
+  /** The engines opened since each node's last start, keyed by node and keyspace. */
   const engines = new Map<string, Engine>();
   const ready = Promise.withResolvers<void>();
-  // Clients avoid a node for a while if it did not answer during its start. A short run would then
-  // send everything to one node, whose reads are never stale, or to a distant data centre.
+  // Wait for all nodes to start. Clients avoid a node for a while if it did not respond while it
+  // was starting, so a short run would send everything to one node, whose reads are never stale, or
+  // to a distant data centre.
   let starting = ring.nodes.length;
   const world: World = new World({
     ...parts,
     faults: [],
-    // The model for the prediction has no clock skew.
+    // The model that predicts staleness assumes no clock skew.
     skewMaxMs: 0,
     nodes: ring.nodes.map(({ id }) => id),
     boot: (runtime, watch) => {
@@ -194,7 +198,8 @@ function worldOf(
               fileSystem: runtime.files,
               writeGrouping: "tick",
               cacheBytes: Math.floor(cacheBytes / ring.nodes.length),
-              // The node's own stores, such as that of hints, are not measured.
+              // A node's internal stores, such as the hint store, are not measured and use default
+              // settings.
               settings: name === keyspace.name ? engineSettings : {},
               clock: { now: () => runtime.clock.nowMs() * 1e6 },
             }),
@@ -215,7 +220,10 @@ function worldOf(
   return { world, engines, ready: ready.promise };
 }
 
-/** Runs the work while virtual time passes. Rejects with the error of the work. Called once. */
+/**
+ * Runs `work` while advancing virtual time, and rejects if `work` rejects. Call it only once per
+ * world.
+ */
 async function live<T>(world: World, work: () => Promise<T>): Promise<T> {
   let end: Promise<T> | undefined;
   world.scheduler.schedule(0, () => {
@@ -230,7 +238,7 @@ async function live<T>(world: World, work: () => Promise<T>): Promise<T> {
 
 const kept = Promise.resolve();
 
-/** The clock and the timers of a simulated world, for schedulers that are unaware of it. */
+/** Adapts the simulator's scheduler to the Clock and Timer interfaces that the load loops use. */
 function virtualTime(scheduler: Scheduler): {
   readonly clock: Clock;
   readonly timer: Timer;
@@ -249,14 +257,17 @@ function virtualTime(scheduler: Scheduler): {
   };
 }
 
-// Latencies of messages. Each leg of a write and of a read has its own distribution, either
-// published or measured. The drawn latencies are recorded, since the prediction beside the measured
-// staleness is based on them.
+// Message latencies. Each leg of a write and of a read has its own distribution, either published
+// or measured. The sampled latencies are recorded, because they are the input of the staleness
+// prediction that is reported next to the measured staleness.
 //
-// A client is CLIENT_US away from its node. All other messages between nodes take as long as in a
-// rack.
+// The latency between a client and its node is CLIENT_US. All other messages between nodes have the
+// default latency within a rack.
 
-/** The legs of the WARS model: a write, its acknowledgement, a read, its response. */
+/**
+ * The legs of the WARS model (Bailis et al., Probabilistically Bounded Staleness): write,
+ * acknowledgement, read, and read response.
+ */
 const LEGS = ["W", "A", "R", "S"] as const;
 type LegName = (typeof LEGS)[number];
 
@@ -272,14 +283,19 @@ const LEG_OF: ReadonlyMap<number | undefined, LegName> = new Map([
   [Kind.readAnswer, "S"],
 ]);
 
-/** Quantiles of the table of drawn latencies, dense at the upper end, which determines waits. */
+/**
+ * Quantiles at which the sampled latencies are tabulated. They are denser in the tail, which
+ * determines how long a quorum waits.
+ */
 const QUANTILES = [
   ...Array.from({ length: 99 }, (_, i) => (i + 1) / 100),
   ...[0.995, 0.999, 0.9995, 0.9999],
 ];
 
 class MessageLegs {
-  /** Time of an acknowledgement to the client and of its next request. */
+  /**
+   * Time for an acknowledgement to reach the client plus the time for its next request to arrive.
+   */
   static readonly clientTripMs = (2 * CLIENT_US) / 1000;
   readonly #model: LatencyModel;
   readonly #isClient: (id: string) => boolean;
@@ -301,12 +317,12 @@ class MessageLegs {
     return delayUs;
   };
 
-  /** The latencies drawn so far as a model; undefined when a leg was never used. */
+  /** Returns the latencies sampled so far as a model, or undefined if a leg was never used. */
   measured(): LatencyModel | undefined {
     const [w, a, r, s] = LEGS.map((name) => tableOf(this.#drawnNs[name]));
     if (w === undefined || a === undefined || r === undefined || s === undefined) return undefined;
     return {
-      description: "one-way latencies of the run itself",
+      description: "one-way latencies observed in this run",
       write: { out: w, back: a },
       read: { out: r, back: s },
       remoteMs: 0,
