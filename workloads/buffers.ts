@@ -8,10 +8,13 @@ import type { Random } from "./random.ts";
 
 const POOL_BYTES_MIN = 4 * 1024 * 1024;
 
-/** Bytes of one compressible piece, as in db_bench. */
+/** The size of one compressible piece, as in db_bench. */
 const PIECE_BYTES = 100;
 
-/** Compressed size / original size of all values but YCSB's; db_bench has the same default. */
+/**
+ * The default ratio of compressed to original size for all workloads except YCSB's. db_bench has
+ * the same default.
+ */
 export const DEFAULT_COMPRESSION_RATIO = 0.5;
 
 const SPACE = 32;
@@ -30,7 +33,8 @@ export function ycsbPool(random: Random, cellBytes: number, bytesMin: number): U
     const end = (cell + 1) * cellBytes;
     for (let at = cell * cellBytes; at < end; at += 6) {
       const word = random.nextInt32();
-      // YCSB's masks. The next cell replaces bytes beyond the end, and the pool ignores them.
+      // These are YCSB's masks. Bytes written past the end of a cell are overwritten by the next
+      // cell, or dropped at the end of the pool.
       pool[at] = (word & 31) + SPACE;
       pool[at + 1] = ((word >> 5) & 63) + SPACE;
       pool[at + 2] = ((word >> 10) & 95) + SPACE;
@@ -43,8 +47,8 @@ export function ycsbPool(random: Random, cellBytes: number, bytesMin: number): U
 }
 
 /**
- * Creates pieces of 100 bytes like db_bench: the first `ratio` of each is random and printable, and
- * is repeated until the piece is full.
+ * Creates a pool of 100-byte pieces, as db_bench does. The first fraction `ratio` of each piece is
+ * random and printable, and is repeated until the piece is full.
  *
  * @param ratio 0 to 1; at least one byte of a piece is random.
  * @param bytesMin minimum size of the pool in bytes; at least 4 MiB.
@@ -55,7 +59,7 @@ export function compressiblePool(random: Random, ratio: number, bytesMin: number
   return pool.bytes;
 }
 
-/** The same pool, of which a short run fills the beginning only. */
+/** A lazily filled pool of compressible bytes, so that a short run fills only the beginning. */
 export class CompressiblePool {
   readonly bytes: Uint8Array;
   private readonly random: Random;
@@ -91,8 +95,8 @@ function fillPieces(pool: Uint8Array, random: Random, ratio: number): void {
 }
 
 /**
- * Views of `length` bytes into a pool, at random multiples of `unit`, which clients use as values
- * without copying. 0 <= length <= pool length.
+ * Returns `count` views of `length` bytes into a pool, at random offsets that are multiples of
+ * `unit`. Clients use them as values without copying. Requires 0 <= length <= pool length.
  */
 export function poolViews(
   random: Random,
@@ -106,7 +110,9 @@ export function poolViews(
   });
 }
 
-/** One view of each length at a random place; lengths must not exceed the pool. */
+/**
+ * Returns one view of each length, at a random offset. No length may exceed the size of the pool.
+ */
 export function sizedViews(random: Random, pool: Uint8Array, lengths: Float64Array): Uint8Array[] {
   return Array.from(lengths, (length) => {
     const start = random.nextBelow(pool.length - length + 1);

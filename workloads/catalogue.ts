@@ -21,11 +21,13 @@ import { CoreWorkload } from "./ycsb/core-workload.ts";
 import { findPreset, PRESETS, presetOverrides } from "./ycsb/presets.ts";
 
 export interface WorkloadOptions extends PatternWorkloadOptions {
-  /** Properties of the workload by name; others keep their default. */
+  /** Workload properties by name. Properties that are not listed keep their defaults. */
   readonly properties?: Readonly<Record<string, string>>;
-  /** Compressed size / original size of values, 0 to 1. Default: that of the workload. */
+  /**
+   * The ratio of compressed to original value size, 0 to 1. The default depends on the workload.
+   */
   readonly compressionRatio?: number | undefined;
-  /** The trace for the workload `trace`; others ignore it. */
+  /** The trace to replay in the `trace` workload. Other workloads ignore it. */
   readonly trace?: OperationTrace | undefined;
 }
 
@@ -42,7 +44,7 @@ const KINDS: readonly PatternKind[] = [
   MIX,
 ];
 
-/** db_bench's mixgraph, offered like the other patterns. */
+/** db_bench's mixgraph, which is also available as a pattern workload. */
 const MIXGRAPH = findDbBenchmark("mixgraph");
 
 const MIXGRAPH_PROPERTIES = {
@@ -50,7 +52,7 @@ const MIXGRAPH_PROPERTIES = {
   compressionratio: numberProperty(String(DEFAULT_COMPRESSION_RATIO), 0, 1),
 };
 
-/** Names of the workloads that are not YCSB's, each with a line for `--help`. */
+/** The names of the non-YCSB workloads, each with a description for `--help`. */
 export const PATTERNS: readonly { readonly name: string; readonly description: string }[] = [
   ...KINDS,
   MIXGRAPH,
@@ -58,11 +60,11 @@ export const PATTERNS: readonly { readonly name: string; readonly description: s
 ];
 
 /**
- * Creates a workload by name. Its records may be slightly larger than `valueBytes`, since those of
- * YCSB have ten fields of equal length.
+ * Creates a workload by name. Its records may be slightly larger than `valueBytes`, because YCSB
+ * records have ten fields of equal length.
  *
- * Throws WORKLOAD_UNKNOWN for the name, WORKLOAD_PROPERTY_UNKNOWN, _REFUSED or _VALUE for a
- * property, and WORKLOAD_VALUE for a number out of range.
+ * Throws WORKLOAD_UNKNOWN for an unknown name, WORKLOAD_PROPERTY_UNKNOWN, _REFUSED or _VALUE for an
+ * invalid property, and WORKLOAD_VALUE for a number out of range.
  */
 export function workloadNamed(name: string, options: WorkloadOptions): Workload {
   if (PRESETS.some((preset) => preset.name === name)) return ycsbWorkload(name, options);
@@ -82,24 +84,31 @@ export function workloadNamed(name: string, options: WorkloadOptions): Workload 
   throw new WorkloadError("WORKLOAD_UNKNOWN", unknownName("workload", name, names));
 }
 
-/** Undefined for YCSB's workloads, whose values are YCSB's own unless a ratio is given. */
+/**
+ * Returns undefined for the YCSB workloads, which use YCSB's own value generator unless a ratio is
+ * given.
+ */
 export function defaultCompressionRatio(name: string): number | undefined {
   const names = [...DB_BENCHMARK_NAMES, ...PATTERNS.map((each) => each.name)];
   return names.includes(name) ? DEFAULT_COMPRESSION_RATIO : undefined;
 }
 
-/** Returns the properties, with the compression ratio under the workload's own name for it. */
+/**
+ * Returns the given properties, with the compression ratio added as the property `ratioProperty`.
+ */
 function givenProperties(options: WorkloadOptions, ratioProperty: string): Map<string, string> {
   const given = new Map(Object.entries(options.properties ?? {}));
   const { compressionRatio } = options;
   if (compressionRatio === undefined) return given;
   const other = given.get(ratioProperty);
   if (other !== undefined && Number(other) !== compressionRatio) {
-    // Rows are labelled with the setting, so the property must not override it.
-    const cause = `${ratioProperty}=${other} contradicts the compression ratio ${compressionRatio}`;
+    // Result rows are labelled with the compression ratio option, so the property must not override
+    // it.
+    const cause =
+      `${ratioProperty}=${other} conflicts with the ` + `compression ratio ${compressionRatio}`;
     throw new WorkloadError(
       "WORKLOAD_PROPERTY_VALUE",
-      `${cause}: give only one of them`,
+      `${cause}; specify only one of them`,
       ratioProperty,
     );
   }

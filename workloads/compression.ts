@@ -3,14 +3,17 @@
 import { deflateRawSync } from "node:zlib";
 import { type Operation, OperationKind, type Workload } from "./workload.ts";
 
-/** Undefined when optional packages were not installed, as one of them contains the binary. */
+/**
+ * Undefined if optional dependencies were not installed, because the native binary is in one of
+ * them.
+ */
 const lz4 = await import("lz4-napi").catch(() => undefined);
 
-/** Large enough for a stable figure, and compressed within a few milliseconds. */
+/** Large enough for a stable ratio, and small enough to compress in a few milliseconds. */
 const SAMPLE_BYTES = 256 * 1024;
 const SAMPLE_RECORDS_MAX = 10_000;
 
-/** lz4-napi prepends the original length in four bytes to the block. */
+/** lz4-napi prefixes each block with its original length as four bytes. */
 const LZ4_PREFIX_BYTES = 4;
 
 export interface CompressionFigures {
@@ -22,7 +25,9 @@ export interface CompressionFigures {
   readonly deflate: number;
 }
 
-/** Compresses the first 256 KiB of records of the load phase, or all if there are fewer. */
+/**
+ * Compresses the first 256 KiB of values from the load phase, or all values if there is less data.
+ */
 export function measureCompression(workload: Workload): CompressionFigures {
   const client = workload.loadClient(0, 1);
   const records = Math.min(workload.loadCount(0, 1), SAMPLE_RECORDS_MAX);

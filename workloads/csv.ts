@@ -1,12 +1,12 @@
-// Reads selected columns of tables in CSV text, row by row.
+// Reads selected columns from CSV text, row by row.
 //
-//  1. Cells are separated by commas, semicolons or tabs: whichever delimiter turns one of the first
-//     rows into a header with all wanted columns. Other columns are ignored, columns may be in any
-//     order, and lines above the header are skipped.
-//  2. If a header is optional and missing, the wanted columns are the first ones, in their order,
-//     or those of a known format.
-//  3. Quotes, line ends and blanks around cells are those of any spreadsheet; rows without content
-//     are skipped.
+//  1. The delimiter is a comma, a semicolon or a tab: whichever makes one of the first rows a
+//     header with all required columns. Other columns are ignored, columns may be in any order, and
+//     lines above the header are skipped.
+//  2. If the header is optional and missing, the required columns are taken to be the first ones,
+//     in order, unless the rows match a known format.
+//  3. Quoting, line endings and whitespace around cells follow the usual spreadsheet conventions.
+//     Empty rows are skipped.
 
 import { CsvError, parse } from "csv-parse/sync";
 import { quoted } from "./nearest.ts";
@@ -18,15 +18,23 @@ const DELIMITERS = [",", ";", "\t"] as const;
 const REMARK = /^(?:#|sep=)/;
 
 export interface CsvTable {
-  /** Names of the wanted columns; case, blanks and punctuation are ignored. */
+  /** The names of the required columns. Case, whitespace and punctuation are ignored. */
   readonly columns: readonly string[];
-  /** Other names of a column, by preference; they count when none has its own. */
+  /**
+   * Aliases for each column, in order of preference. They apply only if no column has the primary
+   * name.
+   */
   readonly otherNames?: Readonly<Record<string, readonly string[]>>;
-  /** Columns that may be missing, as the last cells for `RowReader`; "" for a missing one. */
+  /**
+   * Optional columns. `RowReader` receives their cells after the required ones, with "" for a
+   * missing column.
+   */
   readonly optional?: readonly string[];
-  /** Recognizes the first row of a table without a header. Absent: the header is required. */
+  /** Recognises the first row of a table that has no header. If omitted, a header is required. */
   readonly isFirstRow?: (cells: readonly string[]) => boolean;
-  /** Returns the header of a known format that has none, if the first row is of that format. */
+  /**
+   * If the first row matches a known headerless format, returns the column names of that format.
+   */
   readonly recognizeHeader?: (cells: readonly string[]) => readonly string[] | undefined;
   /** Whether comments may also appear between rows, not only above them. */
   readonly hasRemarks?: boolean;
@@ -34,30 +42,36 @@ export interface CsvTable {
   readonly errorOf: (line: number, message: string) => Error;
 }
 
-/** Receives the wanted cells in column order; the array is valid until the next row. */
+/** Receives the selected cells in the order of `columns`. The array is reused for the next row. */
 type RowReader = (cells: readonly string[], line: number) => void;
 
 interface Layout {
   readonly delimiter: string;
-  /** Line of the header, or the last line before the first row; 0 for none. */
+  /**
+   * The line number of the header, or of the last line before the first row; 0 if there is no such
+   * line.
+   */
   readonly headLine: number;
-  /** Index of each wanted column; -1 for an optional one that is missing. */
+  /** The index of each selected column; -1 for a missing optional column. */
   readonly places: readonly number[];
-  /** Names of all columns. Without them, a row may have any number of further cells. */
+  /** The names of all columns. If there is no header, a row may have any number of extra cells. */
   readonly header?: readonly string[];
 }
 
 interface CsvSummary {
   readonly delimiter: string;
-  /** The last line with a row. */
+  /** The line number of the last row. */
   readonly lastLine: number;
-  /** Names of the columns that were not read; `column 4` for one that has values but no name. */
+  /**
+   * The names of the columns that were not read. An unnamed column with values appears as, for
+   * example, `column 4`.
+   */
   readonly ignoredColumns: readonly string[];
 }
 
 /**
  * @param text UTF-8, without a byte-order mark
- * @returns undefined for a text without rows
+ * @returns undefined if the text has no rows
  */
 export function readCsv(
   text: Uint8Array | string,
@@ -82,8 +96,8 @@ export function readCsv(
       cells.slice(width).some((cell) => cell !== "");
     if (cells.length < needed || isWider) {
       const count = `${cells.length} ${cells.length === 1 ? "value" : "values"}`;
-      const cure = `put quotes around a value with "${delimiter}" in it`;
-      throw table.errorOf(line, `${count} where ${width} belong: ${cure}`);
+      const cure = `quote any value that contains "${delimiter}"`;
+      throw table.errorOf(line, `expected ${width} columns, got ${count}; ${cure}`);
     }
     for (let i = 0; i < cells.length; i++) isUsed[i] ||= cells[i] !== "";
     for (let i = 0; i < places.length; i++) wanted[i] = cells[places[i]!] ?? "";
@@ -95,7 +109,7 @@ export function readCsv(
   return { delimiter, lastLine, ignoredColumns };
 }
 
-/** Returns undefined for a text without rows. */
+/** Detects the delimiter and the header. Returns undefined if the text has no rows. */
 function layoutOf(text: Uint8Array | string, table: CsvTable): Layout | undefined {
   const { columns, optional = [], isFirstRow, errorOf } = table;
   let first: { line: number; text: string } | undefined;
@@ -129,7 +143,7 @@ function layoutOf(text: Uint8Array | string, table: CsvTable): Layout | undefine
           (place) => place !== -1 && given.lastIndexOf(given[place]!) !== place,
         );
         if (twice !== undefined) {
-          throw errorOf(line, `two columns are named ${cells[twice]}: rename one`);
+          throw errorOf(line, `two columns are named ${cells[twice]}; rename one of them`);
         }
         return { delimiter, headLine: line, places, header: cells };
       }
@@ -143,14 +157,14 @@ function layoutOf(text: Uint8Array | string, table: CsvTable): Layout | undefine
     const { line, missing } = nearest;
     const they =
       missing.length === 1 ? `column ${missing[0]} is` : `columns ${missing.join(", ")} are`;
-    throw errorOf(line, `${they} missing in the header: add what is missing, or rename a column`);
+    throw errorOf(line, `${they} missing from the header; add or rename columns to match`);
   }
-  const what = isFirstRow === undefined ? "not the header" : "neither a header nor a row";
-  const cure = `put "${columns.join(",")}" above the rows`;
-  throw errorOf(first.line, `${quoted(first.text)} is ${what}: ${cure}`);
+  const what = isFirstRow === undefined ? "not a valid header" : "neither a header nor a data row";
+  const cure = `add the header "${columns.join(",")}" above the rows`;
+  throw errorOf(first.line, `${quoted(first.text)} is ${what}; ${cure}`);
 }
 
-/** The index of a column in a header, by its own name or another; -1 if it is missing. */
+/** Returns the index of a column in a header, by its name or an alias; -1 if it is missing. */
 function placeOf(column: string, given: readonly string[], { otherNames }: CsvTable): number {
   const names = [column, ...(otherNames?.[column] ?? [])].map(plain);
   const name = names.find((each) => given.includes(each));
@@ -162,7 +176,11 @@ function plain(name: string): string {
   return name.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
 }
 
-/** Visits rows with content. @param rowsMax stops after this many */
+/**
+ * Calls `onRow` for each non-empty row.
+ *
+ * @param rowsMax the maximum number of rows to parse
+ */
 function eachRow(
   text: Uint8Array | string,
   delimiter: string,
@@ -181,7 +199,7 @@ function eachRow(
       relax_quotes: true,
       ...(rowsMax === undefined ? {} : { to: rowsMax }),
       on_record: (cells: string[], { lines }) => {
-        // Within quotes the parser takes a line end of two characters for two.
+        // Inside quotes, the parser counts a CRLF as two lines.
         for (const cell of cells) countedTwice += cell.split("\r\n").length - 1;
         lastLine = lines - countedTwice;
         if (cells.some((cell) => cell !== "")) onRow(cells, lastLine);
@@ -191,7 +209,7 @@ function eachRow(
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
     const isOpen = error.code === "CSV_QUOTE_NOT_CLOSED";
-    const what = isOpen ? "a quote is opened and never closed" : "there is text behind a quote";
-    throw errorOf(lastLine + 1, `${what}: write a quote that belongs to a value as ""`);
+    const what = isOpen ? "unterminated quoted value" : "unexpected text after a closing quote";
+    throw errorOf(lastLine + 1, `${what}; escape a quote inside a value as ""`);
   }
 }

@@ -1,8 +1,8 @@
-// Errors of workloads that a user can meet. Decide by `code`, never by the message.
+// User-facing workload errors. Match on `code`, never on the message.
 
 /**
- * - `WORKLOAD_PROPERTY_UNKNOWN`: no such property; the message suggests the nearest.
- * - `WORKLOAD_PROPERTY_REFUSED`: the property of YCSB is not supported; the message says why.
+ * - `WORKLOAD_PROPERTY_UNKNOWN`: no such property; the message suggests a similar name.
+ * - `WORKLOAD_PROPERTY_REFUSED`: the YCSB property is not supported; the message says why.
  * - `WORKLOAD_PROPERTY_VALUE`: the value is invalid, by itself or combined with another.
  * - `WORKLOAD_PROPERTY_SYNTAX`: the text is not a properties file, or not `key=value`.
  * - `WORKLOAD_UNKNOWN`: no preset, benchmark or distribution has this name.
@@ -24,7 +24,7 @@ export class WorkloadError extends Error {
   readonly code: WorkloadErrorCode;
   /** The invalid property, if the error is about one. */
   readonly property: string | undefined;
-  /** One error per invalid property; the first is this one. */
+  /** One error per invalid property. This error has the code and property of the first. */
   readonly all: readonly WorkloadError[];
 
   constructor(code: WorkloadErrorCode, message: string, property?: string) {
@@ -47,5 +47,8 @@ export class WorkloadError extends Error {
 /** Throws WORKLOAD_VALUE unless `value` is an integer with min <= value <= max. */
 export function checkInteger(name: string, value: number, min: number, max: number): void {
   if (Number.isSafeInteger(value) && value >= min && value <= max) return;
-  throw new WorkloadError("WORKLOAD_VALUE", `${name} must be a whole number, ${min} to ${max}`);
+  throw new WorkloadError(
+    "WORKLOAD_VALUE",
+    `${name} must be an integer from ${min} to ${max}, got ${value}`,
+  );
 }

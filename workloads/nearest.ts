@@ -1,6 +1,6 @@
-// Suggests the valid name for a mistyped one.
+// Suggests the closest valid name for a mistyped one.
 
-/** Quotes a text of the user on one line, shortened to 60 characters. */
+/** Quotes user input on one line, truncated to 60 characters. */
 export function quoted(text: string): string {
   const shortened = text.length > 60 ? `${text.slice(0, 57)}...` : text;
   return JSON.stringify(shortened);
@@ -9,7 +9,7 @@ export function quoted(text: string): string {
 /** Up to this many candidates are listed when none is similar. */
 const LISTED_MAX = 9;
 
-/** One line about an unknown name: `unknown engine "lvldb"; the nearest is "leveldb"`. */
+/** Formats a one-line error about an unknown name, with a suggestion from `knownNames`. */
 export function unknownName(
   what: string,
   name: string,
@@ -20,24 +20,26 @@ export function unknownName(
 }
 
 /**
- * Suggests alternatives to an unknown name: the nearest if it is similar, else all candidates of a
- * short list, or for a long one the command that prints it, `listedBy`.
+ * Suggests alternatives to an unknown name: the closest candidate if it is similar, otherwise all
+ * candidates if there are few, otherwise the command that lists them (`listedBy`).
  */
 export function knownNames(name: string, candidates: readonly string[], listedBy?: string): string {
   const near = nearest(name, candidates);
-  if (near === undefined) return "there is none";
-  if (isNear(name.toLowerCase(), near.toLowerCase())) return `the nearest is ${quoted(near)}`;
-  if (candidates.length === 1) return `there is only ${near}`;
-  if (candidates.length <= LISTED_MAX) return `there are ${candidates.join(", ")}`;
-  return listedBy === undefined ? "no known name is like it" : `\`${listedBy}\` lists them`;
+  if (near === undefined) return "there are no valid values";
+  if (isNear(name.toLowerCase(), near.toLowerCase())) return `did you mean ${quoted(near)}?`;
+  if (candidates.length === 1) return `expected ${near}`;
+  if (candidates.length <= LISTED_MAX) return `expected one of ${candidates.join(", ")}`;
+  return listedBy === undefined
+    ? "no similar name exists"
+    : `run \`${listedBy}\` to list the valid names`;
 }
 
 /**
- * The candidate with the smallest edit distance to `name`, ignoring case; the first of several.
- * Candidates that begin with `name` are preferred to others of similar length.
+ * Returns the candidate with the smallest edit distance to `name`, ignoring case; the first one
+ * wins a tie. If any candidates start with `name`, only those are considered.
  */
 function nearest(name: string, candidates: readonly string[]): string | undefined {
-  // Names are shorter than this, and the limit bounds the work.
+  // Truncate to bound the work; every valid name is shorter than this.
   const wanted = name.slice(0, 200).toLowerCase();
   const begun = candidates.filter((each) => each.toLowerCase().startsWith(wanted));
   let best: string | undefined;
@@ -52,7 +54,7 @@ function nearest(name: string, candidates: readonly string[]): string | undefine
   return best;
 }
 
-/** Whether a typing error, an incomplete word or a missing word explains the difference. */
+/** Returns whether the difference could be a typo, an incomplete word or a missing word. */
 function isNear(given: string, known: string): boolean {
   // Leading dashes are common to all flags, so they do not count as similarity.
   const [name, candidate] = [given, known].map((each) => each.replace(/^-+/, "")) as [
@@ -68,8 +70,8 @@ function isNear(given: string, known: string): boolean {
 }
 
 /**
- * Levenshtein distance in which insertions and deletions cost 1 and substitutions 1.5, so that of
- * two equally distant names an abbreviated one is preferred.
+ * Computes a Levenshtein distance in which insertions and deletions cost 1 and substitutions cost
+ * 1.5, so that an abbreviation ranks closer than a name with as many wrong letters.
  */
 function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, column) => column);

@@ -95,7 +95,7 @@ type PropertyKind =
 export type PropertySpec = PropertyKind & {
   /** Default value; undefined if there is none, or if it depends on other properties. */
   readonly default: string | undefined;
-  /** Reason why every value but the default is refused. */
+  /** If set, every value except the default is rejected, for this reason. */
   readonly refused?: string;
   /** Other values that are treated as the default, with a warning. */
   readonly takenAsDefault?: readonly string[];
@@ -139,14 +139,17 @@ export type PropertyTable<Name extends string> = Readonly<Record<Name, PropertyS
 /**
  * Validates properties against the table and returns their values by type.
  *
- *  I1. After construction every given name is in the table, none is refused, and every value is
+ *  I1. After construction every given name is in the table, none is unsupported, and every value is
  *  valid by itself. Callers check combinations of properties.
  */
 export class PropertyReader<Name extends string> {
   private readonly given: Properties;
   private readonly table: PropertyTable<Name>;
 
-  /** Throws WORKLOAD_PROPERTY_UNKNOWN, _REFUSED or _VALUE; `all` has every violation of I1. */
+  /**
+   * Throws WORKLOAD_PROPERTY_UNKNOWN, _REFUSED or _VALUE; the error's `all` field lists every
+   * violation of I1.
+   */
   constructor(given: Properties, table: PropertyTable<Name>) {
     this.given = given;
     this.table = table;
@@ -179,7 +182,10 @@ export class PropertyReader<Name extends string> {
     return this.text(name)!.toLowerCase() === "true";
   }
 
-  /** All effective values by name, except for refused properties and those without a value. */
+  /**
+   * Returns all effective values by name, except for unsupported properties and those without a
+   * value.
+   */
   inForce(): Record<string, string> {
     const values: Record<string, string> = {};
     for (const name of Object.keys(this.table) as Name[]) {
@@ -206,10 +212,10 @@ function errorsOf(call: () => void): readonly WorkloadError[] {
   }
 }
 
-/** For 10.000, 10,000, 10k and 1e4, which YCSB refuses too. */
+/** Returns advice for integers written as 10.000, 10,000, 10k or 1e4, which YCSB also rejects. */
 function wholeNumberHint(value: string): string {
   if (/^[1-9]\d{0,2}(?:[.,' ]\d{3})+$/.test(value)) {
-    return `; write ${value.replaceAll(/\D/g, "")}, without a sign between the thousands`;
+    return `; write ${value.replaceAll(/\D/g, "")}, without thousands separators`;
   }
   const short = /^(\d+(?:\.\d+)?)(?:e\+?(\d)|([km]))$/i.exec(value);
   if (short === null) return "";
@@ -218,7 +224,10 @@ function wholeNumberHint(value: string): string {
   return Number.isSafeInteger(meant) ? `; write ${meant}` : "";
 }
 
-/** For 0,5, which YCSB refuses too. 1,000 can mean two numbers. */
+/**
+ * Returns advice for a decimal comma, as in 0,5, which YCSB also rejects. There is no advice for
+ * 1,000, which is ambiguous.
+ */
 function decimalHint(value: string): string {
   const isDecimal = /^[+-]?(?:0?,\d+|\d+,(?!\d{3}$)\d+)$/.test(value);
   return isDecimal ? `; write ${value.replace(",", ".")}, with a decimal point` : "";
@@ -233,7 +242,7 @@ function check(name: string, given: string, table: PropertyTable<string>): void 
   const value = given.trim();
   if (spec.refused !== undefined) {
     if (value === spec.default || spec.takenAsDefault?.includes(value)) return;
-    const message = `property ${name}=${quoted(value)} is refused: ${spec.refused}`;
+    const message = `property ${name}=${quoted(value)} is not supported: ${spec.refused}`;
     throw new WorkloadError("WORKLOAD_PROPERTY_REFUSED", message, name);
   }
   switch (spec.kind) {
@@ -241,13 +250,13 @@ function check(name: string, given: string, table: PropertyTable<string>): void 
       return;
     case "boolean":
       if (/^(true|false)$/i.test(value)) return;
-      throw badValue(name, value, "is neither true nor false");
+      throw badValue(name, value, "must be true or false");
     case "choice":
       if (spec.choices.includes(value)) return;
-      throw badValue(name, value, `is unknown; ${knownNames(value, spec.choices)}`);
+      throw badValue(name, value, `is not a valid value; ${knownNames(value, spec.choices)}`);
     case "integer":
       if (/^[+-]?\d+$/.test(value)) break;
-      throw badValue(name, value, `is no whole number${wholeNumberHint(value)}`);
+      throw badValue(name, value, `is not an integer${wholeNumberHint(value)}`);
     case "number":
       if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(value)) {
         throw badValue(name, value, `is not a number${decimalHint(value)}`);
@@ -255,7 +264,7 @@ function check(name: string, given: string, table: PropertyTable<string>): void 
   }
   const parsed = Number(value);
   if (parsed >= spec.min && parsed <= spec.max) return;
-  const from = spec.min === Number.MIN_VALUE ? "above 0" : `at least ${spec.min}`;
+  const from = spec.min === Number.MIN_VALUE ? "greater than 0" : `at least ${spec.min}`;
   const to = spec.max >= Number.MAX_SAFE_INTEGER ? "" : ` and at most ${spec.max}`;
   throw badValue(name, value, `must be ${from}${to}`);
 }

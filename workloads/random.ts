@@ -1,7 +1,7 @@
 // A seeded random number generator: sfc32 (Chris Doty-Humphrey, PractRand), with three words of
 // chaotic state and a counter, so that every stream has at least 2^32 draws.
 //
-//  I1. The same seed and the same path of `split` give the same stream on every machine.
+//  I1. The same seed and the same sequence of `split` labels give the same stream on every machine.
 //  I2. `split` depends only on the key of its generator, not on the draws so far, and does not
 //  change the generator.
 
@@ -23,7 +23,7 @@ export class Random {
   constructor(seed: number | Int32Array) {
     if (typeof seed === "number") {
       if (!Number.isSafeInteger(seed) || seed < 0) {
-        throw new RangeError(`seed must be an integer from 0 to 2^53 - 1, not ${seed}`);
+        throw new RangeError(`seed must be an integer from 0 to 2^53 - 1, got ${seed}`);
       }
       this.key = absorbNumber(
         new Int32Array([0x2545f491, 0x6c078965, 0x1b873593, 0x27d4eb2f]),
@@ -39,7 +39,9 @@ export class Random {
     for (let round = 0; round < WARMUP_ROUNDS; round++) this.nextInt32();
   }
 
-  /** Returns an independent stream, named by a text or an integer from 0 to 2^53 - 1 (I2). */
+  /**
+   * Returns an independent stream, identified by a string or an integer from 0 to 2^53 - 1 (I2).
+   */
   split(label: string | number): Random {
     const key = this.key.slice();
     if (typeof label === "number") return new Random(absorbNumber(absorb(key, 1), label));
@@ -68,8 +70,9 @@ export class Random {
   }
 
   /**
-   * Draws an integer 0 <= x < bound uniformly; `bound` is an integer from 1 to 2^53. Up to 2^32 the
-   * probabilities of two results differ by less than one part in 2^21, above they are equal.
+   * Draws an integer 0 <= x < bound uniformly; `bound` is an integer from 1 to 2^53. For bounds up
+   * to 2^32, the probabilities of any two results differ by less than one part in 2^21. For larger
+   * bounds, they are exactly equal.
    */
   nextBelow(bound: number): number {
     if (bound <= TWO_POW_32) return Math.floor(this.nextDouble() * bound);

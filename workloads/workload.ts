@@ -1,7 +1,7 @@
-// The interfaces between workloads and load generator.
+// The interfaces between workloads and the load generator.
 //
 // Workloads are pure and seeded: the same workload, seed and client index give the same operations,
-// whatever the store answers. No operation allocates.
+// regardless of the store's responses. No operation allocates.
 
 /** Kinds of operation as small integers, which can index typed arrays. */
 export const OperationKind = {
@@ -30,12 +30,13 @@ export const OPERATION_NAMES = [
  */
 export interface Operation {
   kind: OperationKind;
-  /** The number behind the key; for an insert, pass it to `Workload.acknowledge`. */
+  /** The number from which the key is derived. For an insert, pass it to `Workload.acknowledge`. */
   keyNumber: number;
   key: Uint8Array;
   /**
-   * Bytes to write for update, insert and readModifyWrite; otherwise empty. With `field` -1 they
-   * are a whole record, else one field, which the store must read, merge and write.
+   * The bytes to write for update, insert and readModifyWrite; otherwise empty. If `field` is -1,
+   * they are a complete record. Otherwise they are one field, and the store must read the record,
+   * merge the field and write it back.
    */
   value: Uint8Array;
   /** 0-based index of the field to read or update; -1 means all fields. */
@@ -49,14 +50,20 @@ export interface WorkloadClient {
   next(operation: Operation): void;
 }
 
-/** One of several load generators, each of which inserts records of its own. */
+/**
+ * The position of one load generator among several. Each generator inserts a disjoint set of
+ * records.
+ */
 export interface Lane {
   /** 0 to `count` - 1. */
   readonly index: number;
   readonly count: number;
 }
 
-/** The `n`th record that a generator inserts after the first `loaded`, which all of them know. */
+/**
+ * Maps a generator's local key number `n` to a global one. The first `loaded` records are shared by
+ * all generators; later inserts are interleaved, so that they never collide.
+ */
 export function numberInLane(n: number, loaded: number, { index, count }: Lane): number {
   return n < loaded ? n : loaded + (n - loaded) * count + index;
 }
@@ -77,7 +84,9 @@ export interface Workload {
   readonly seed: number;
   /** Kinds of operation in the run phase. */
   readonly kinds: readonly OperationKind[];
-  /** Identifies the records of the load phase: workloads with equal values can share a store. */
+  /**
+   * Identifies the records of the load phase. Workloads with the same `dataSet` can share a store.
+   */
   readonly dataSet: string;
   /** Size of the largest record in bytes. */
   readonly recordBytesMax: number;
@@ -85,7 +94,7 @@ export interface Workload {
   readonly fieldCount: number;
   /** The inserts of client `index` of `count`; call next() exactly `loadCount` times. */
   loadClient(index: number, count: number): WorkloadClient;
-  /** Number of inserts that `loadClient(index, count)` has. */
+  /** Returns the number of inserts that `loadClient(index, count)` issues. */
   loadCount(index: number, count: number): number;
   /** The operations of client `index` of `count` in the run phase. */
   runClient(index: number, count: number): WorkloadClient;

@@ -1,7 +1,7 @@
-// Sums up the figures of several engines. Ratios, mean latencies and facts about a single opening
-// are omitted, since they cannot be added. Bytes written and read by users are omitted too: each
-// engine counts its replicas, and only the cluster knows the original number. Of failures in the
-// background, the first is kept.
+// Sums the statistics of several engines. Ratios, mean latencies and information about an
+// individual open are omitted, because they cannot be added. User bytes written and read are also
+// omitted: the engines count every replica, so only the cluster knows the logical totals. Only the
+// first background failure is kept.
 
 import type { EngineStats } from "../../engines/engine.ts";
 
@@ -26,7 +26,7 @@ const SUMS_BY_PART = ["bytesWritten", "bytesRead", "memoryBytes"] as const;
 
 type Sums = { -readonly [K in keyof EngineStats]: EngineStats[K] };
 
-/** A figure is the sum over the engines that report it; absent when none does. */
+/** Each statistic is the sum over the engines that report it, and is absent if no engine does. */
 export function sumStats(all: readonly EngineStats[]): EngineStats {
   const sums: Sums = {};
   for (const stats of all) {

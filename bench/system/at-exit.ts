@@ -1,14 +1,16 @@
-// Runs callbacks when this process exits, which it does not do if a signal kills it (reaper.ts
-// covers that). All share one listener, since Node warns of a leak from the eleventh on.
+// Runs callbacks when this process exits. They do not run if a signal kills the process; reaper.ts
+// covers that case. All callbacks share one listener, because Node warns of a leak above ten
+// listeners.
 
 const callbacks = new Set<() => void>();
 
 /**
- * Runs a synchronous callback at exit, the latest first: a process is killed before the folder is
- * removed in which it was started. Returns the function that cancels the callback.
+ * Registers a synchronous callback to run at exit, and returns a function that unregisters it.
+ * Callbacks run in reverse order of registration, so a child process is killed before its directory
+ * is removed.
  */
 export function atExit(callback: () => void): () => void {
-  // The same function may be registered twice.
+  // Wrap the callback, because the same function may be registered twice.
   const own = () => callback();
   if (callbacks.size === 0) process.on("exit", runAll);
   callbacks.add(own);

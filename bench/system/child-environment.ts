@@ -1,22 +1,26 @@
-// The environment of the processes that a benchmark starts: engines, nodes, servers and rivals. It
-// is the same whether a command or a user's program starts them, so that both measure alike.
+// The environment for the processes that a benchmark starts: engines, nodes, servers and competing
+// benchmark tools. It is the same whether they are started from the CLI or through the library, so
+// that the results are comparable.
 
 const HUGE_PAGES = "glibc.malloc.hugetlb";
 const INPUT_TYPE = /(?<=^|\s)--input[-_]type(?:=|\s+)\S+/g;
 
-/** Returns a changed copy of the environment. */
+/** Returns a copy of the environment, adjusted for child processes. */
 export function childEnvironment(given: NodeJS.ProcessEnv = process.env): NodeJS.ProcessEnv {
-  // Under `node --watch`, this variable makes a child send messages of Node over our IPC channel.
+  // Under `node --watch`, this variable makes a child send Node's internal messages over our IPC
+  // channel.
   const { WATCH_REPORT_DEPENDENCIES: _, ...env } = given;
   // Without huge pages, lookups in a large store spend more time on TLB misses than on the data.
-  // glibc reads the setting when a process starts. The user's own choice stays.
+  // glibc reads the setting when a process starts. A value set by the user is kept.
   const { GLIBC_TUNABLES: tunables = "" } = env;
   if (!tunables.includes(HUGE_PAGES)) {
     env.GLIBC_TUNABLES = tunables === "" ? `${HUGE_PAGES}=1` : `${tunables}:${HUGE_PAGES}=1`;
   }
-  // NODE_OPTIONS is how users pass flags to workers, but with this flag Node refuses to run a file.
+  // Users pass flags to workers through NODE_OPTIONS, but Node refuses to run a file if
+  // --input-type is set.
   if (env.NODE_OPTIONS) env.NODE_OPTIONS = env.NODE_OPTIONS.replaceAll(INPUT_TYPE, "");
-  // Coverage slows the measured code. Node passes the variable on unless it is set to be empty.
+  // Coverage collection slows the measured code. Node propagates the variable unless it is set to
+  // an empty string.
   if (env.NODE_V8_COVERAGE) env.NODE_V8_COVERAGE = "";
   return env;
 }

@@ -1,5 +1,5 @@
-// Temporary folders for the data of runs. They are removed however the process ends. Those that a
-// loss of power has left are recognized by the process id in their name.
+// Temporary directories for the data of runs. They are removed no matter how the process exits.
+// Directories left behind by a power loss are recognised by the process ID in their name.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -13,18 +13,20 @@ const open = new Set<DataDir>();
 
 export class DataDir {
   readonly path: string;
-  /** Parent folders that were created, the outermost first. */
+  /** The parent directories that had to be created, outermost first. */
   readonly #parents: readonly string[];
   readonly #release: () => void;
 
   /**
-   * Throws ENGINE_IO when the folder cannot be created.
+   * Throws ENGINE_IO if the directory cannot be created.
    *
-   * @param parent created if necessary, and then removed at the end if it is empty.
+   * @param parent is created if it is missing, in which case it is removed at the end if it is
+   *        empty
    */
   constructor(parent: string) {
     const absolute = path.resolve(parent);
-    // Of concurrent runs the first creates a parent, and the last must remove it.
+    // When concurrent runs share a parent directory, the first run creates it and the last must
+    // remove it.
     const shared = [...open]
       .flatMap((other) => other.#parents)
       .filter((dir) => `${absolute}${path.sep}`.startsWith(`${dir}${path.sep}`));
@@ -33,20 +35,25 @@ export class DataDir {
     try {
       this.path = fs.mkdtempSync(prefix);
     } catch (cause) {
-      throw ioError(cause, `cannot make a folder for data in ${absolute}`);
+      throw ioError(cause, `cannot create a data directory in ${absolute}`);
     }
     this.#release = removeAtEnd({ kind: "folder", path: this.path, parents: this.#parents });
     open.add(this);
   }
 
-  /** Creates an empty folder within this one, replacing an existing one, and returns its path. */
+  /**
+   * Returns the path of a subdirectory with the given name, after removing anything that exists
+   * there. The caller creates the subdirectory.
+   */
   emptyDir(name: string): string {
     const dir = path.join(this.path, name);
     fs.rmSync(dir, { recursive: true, force: true });
     return dir;
   }
 
-  /** Lets other users reach what is in it by name, as servers that run as somebody else. */
+  /**
+   * Lets other users traverse the directory but not list it, for servers that run as another user.
+   */
   letThrough(): void {
     fs.chmodSync(this.path, 0o711);
   }
@@ -60,9 +67,9 @@ export class DataDir {
 }
 
 /**
- * Creates a folder and its missing parents one by one, since `mkdirSync` with `recursive` hangs if
- * a parent exists but does not allow new folders, as in /proc. Returns the created folders, the
- * outermost first. Throws ENGINE_IO or ENGINE_NO_SPACE without leaving any of them.
+ * Creates a directory and its missing parents one at a time, because a recursive `mkdirSync` hangs
+ * if a parent exists but does not allow new directories, as in /proc. Returns the created
+ * directories, outermost first. On failure, removes them and throws ENGINE_IO or ENGINE_NO_SPACE.
  */
 export function makeFolders(dir: string): string[] {
   const missing: string[] = [];
@@ -74,12 +81,12 @@ export function makeFolders(dir: string): string[] {
     for (const each of missing) if (makeOne(each)) made.push(each);
   } catch (cause) {
     removeFolders(made);
-    throw ioError(cause, `cannot make the folder ${dir}`);
+    throw ioError(cause, `cannot create the directory ${dir}`);
   }
   return made;
 }
 
-/** Returns false when another process has just created it. */
+/** Creates one directory. Returns false if another process has just created it. */
 function makeOne(dir: string): boolean {
   try {
     fs.mkdirSync(dir);
@@ -91,8 +98,8 @@ function makeOne(dir: string): boolean {
 }
 
 /**
- * Finds data folders of killed runs in `parent` and its immediate subfolders, since the data of a
- * run may be next to its report.
+ * Finds the data directories of killed runs in `parent`. Also searches its immediate
+ * subdirectories, because a run's data may be stored next to its report.
  */
 export function leftoverDataDirs(parent: string): string[] {
   const left: string[] = [];

@@ -1,4 +1,4 @@
-// Checks the files and folders that a command line names before long runs start.
+// Validates the files and directories named on the command line before a long run starts.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,18 +9,21 @@ import { removeFolders } from "./resources.ts";
 import type { WarningSink } from "./usage.ts";
 import { UsageError } from "./usage.ts";
 
-/** Path of a result that is given by its file or folder; throws UsageError if there is none. */
+/**
+ * Resolves a result file, or a directory that contains one, to the path of the file. Throws
+ * UsageError if the directory has no result.json.
+ */
 export function resultFile(given: string): string {
   // For a missing file, the reader reports the error.
   if (!fs.statSync(given, { throwIfNoEntry: false })?.isDirectory()) return given;
   const file = path.join(given, "result.json");
-  if (!fs.existsSync(file)) throw new UsageError(`there is no result.json in ${given}`);
+  if (!fs.existsSync(file)) throw new UsageError(`cannot find result.json in ${given}`);
   return file;
 }
 
 /**
- * Throws UsageError when the folder cannot be created because a file is in the way, or cannot be
- * written to. Everything created for the check is removed.
+ * Throws UsageError if the directory cannot be created because a file is in the way, or if it is
+ * not writable. Everything created for the check is removed again.
  */
 export function checkFolder(flag: string, given: string | undefined): void {
   if (given === undefined) return;
@@ -28,31 +31,31 @@ export function checkFolder(flag: string, given: string | undefined): void {
   let made: readonly string[] = [];
   try {
     made = makeFolders(given);
-    // Creates a folder to test, since `access` checks the real user id and writes use the effective
-    // one. A concurrent engine ignores names with this ending.
+    // Test by creating a directory, because `access` checks the real user ID whereas writes use the
+    // effective one. An engine that is using this directory ignores names that end in ".tmp".
     const trial = path.join(given, `ringbench-${process.pid}.tmp`);
     fs.mkdirSync(trial);
     fs.rmdirSync(trial);
   } catch (error) {
     const { code, message } = systemError(error);
     throw new UsageError(
-      `${flag} ${given} cannot be written (${code ?? message}); ` +
-        "choose another folder, or check its permissions and the disk",
+      `cannot write to ${flag} ${given} (${code ?? message}); choose another directory, or ` +
+        "check its permissions and the disk",
     );
   } finally {
     removeFolders(made);
   }
 }
 
-/** The operating system's error, which may be wrapped in another one. */
+/** Returns the underlying operating system error, which may be wrapped in another error. */
 function systemError(error: unknown): NodeJS.ErrnoException {
   const { cause } = error as Error;
   return (cause instanceof Error ? cause : error) as NodeJS.ErrnoException;
 }
 
 /**
- * Returns the folder for data, "results" by default, and warns of data left there by killed runs.
- * Throws UsageError as `checkFolder` does.
+ * Returns the data directory ("results" by default), and warns about data that killed runs left
+ * there. Throws UsageError like `checkFolder`.
  */
 export function checkDataFolder(
   context: WarningSink,
@@ -65,14 +68,14 @@ export function checkDataFolder(
   return parent;
 }
 
-/** Warns in one line of data that killed runs left in a folder. */
+/** Prints a one-line warning if killed runs have left data in the directory. */
 export function warnOfLeftovers(context: WarningSink, parent: string): void {
   const left = leftoverDataDirs(parent);
   if (left.length === 0) return;
   const [what, them] =
-    left.length === 1 ? ["a data folder", "it"] : [`${left.length} data folders`, "them"];
+    left.length === 1 ? ["a data directory", "it"] : [`${left.length} data directories`, "them"];
   const words = left.map((dir) => shellWord(path.relative("", dir)));
-  context.warn(`${what} of a run that was killed; remove ${them}: rm -r ${words.join(" ")}`);
+  context.warn(`found ${what} left by a killed run; to remove ${them}: rm -r ${words.join(" ")}`);
 }
 
 function checkNoFile(flag: string, given: string): void {
@@ -81,13 +84,13 @@ function checkNoFile(flag: string, given: string): void {
     if (found?.isDirectory() || dir === path.dirname(dir)) return;
     if (found === undefined) continue;
     const what = dir === path.resolve(given) ? "it" : dir;
-    throw new UsageError(`${flag} ${given} cannot be a folder: ${what} is a file`);
+    throw new UsageError(`cannot use ${flag} ${given} as a directory: ${what} is a file`);
   }
 }
 
 /**
- * Throws ENGINE_IO for an existing folder without read permission, which would otherwise look
- * empty.
+ * Throws ENGINE_IO if an existing directory is not readable, because it would otherwise appear to
+ * be empty.
  */
 export function checkReadable(dir: string): void {
   try {
@@ -95,34 +98,42 @@ export function checkReadable(dir: string): void {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== "EACCES" && code !== "EPERM") return;
-    const what = `${dir} may not be read (${code}); run it as the user that the folder belongs to`;
+    const what = `cannot read ${dir} (${code}); run the command as the owner of the directory`;
     throw new EngineError("ENGINE_IO", what, { cause: error });
   }
 }
 
-/** Throws UsageError when the report would overwrite another, or mix with unrelated files. */
+/**
+ * Throws UsageError if the output directory is not writable, or if the report would overwrite an
+ * existing result.
+ */
 export function checkReportFolder(given: string | undefined): void {
   checkFolder("--out", given);
   if (given === undefined || !fs.existsSync(path.join(given, "result.json"))) return;
-  throw new UsageError(`--out ${given} holds a result already: choose another, or remove it`);
+  throw new UsageError(
+    `--out ${given} already contains a result; choose another directory, or remove this one`,
+  );
 }
 
 /** Throws UsageError when the file cannot be written. */
 export function checkOutputFile(what: string, given: string | undefined): void {
   if (given === undefined) return;
   if (fs.statSync(given, { throwIfNoEntry: false })?.isDirectory()) {
-    throw new UsageError(`${what} ${given} can be no file: it is a folder`);
+    throw new UsageError(`cannot write ${what} ${given}: it is a directory`);
   }
   const dir = path.dirname(path.resolve(given));
   if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return;
-  throw new UsageError(`${what} ${given} cannot be written: there is no folder ${dir}`);
+  throw new UsageError(`cannot write ${what} ${given}: the directory ${dir} does not exist`);
 }
 
-/** Ends the process in order when standard input ends, or at once while it still starts. */
+/**
+ * Sends SIGTERM to this process when stdin closes. That shuts it down gracefully, or immediately if
+ * it is still starting up.
+ */
 export function endWithInput(): void {
   const { stdin } = process;
   stdin.once("end", () => process.kill(process.pid, "SIGTERM"));
   stdin.resume();
-  // The input must not keep an ended process alive. Files have no `unref`.
+  // stdin must not keep a finished process alive. It has no `unref` if it is a file.
   stdin.unref?.();
 }

@@ -1,4 +1,4 @@
-// Reads text files that users name, in the encodings in which people save them.
+// Reads user-supplied text files in the common encodings.
 
 import { isUtf8 } from "node:buffer";
 import fs from "node:fs";
@@ -7,25 +7,28 @@ import { shellWord } from "../../reports/text/format.ts";
 import { UsageError } from "./usage.ts";
 
 const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: "there is no such file",
-  ENOTDIR: "there is no such file",
-  EISDIR: "it is a folder",
-  EACCES: "it may not be read",
-  ERR_STRING_TOO_LONG: "it is larger than the 512 MiB that one text can have; split it",
+  ENOENT: "no such file",
+  ENOTDIR: "no such file",
+  EISDIR: "it is a directory",
+  EACCES: "permission denied",
+  ERR_STRING_TOO_LONG: "it exceeds the maximum string size of 512 MiB; split it into smaller files",
   ERR_FS_FILE_TOO_LARGE: "it is larger than 2 GiB",
 };
 
 /**
- * Reads a text file named by the user and normalizes its line ends to line feeds. Throws UsageError
- * when it cannot be read, or is neither UTF-8 nor UTF-16.
+ * Reads a user-supplied text file and normalises its line endings to line feeds. Throws UsageError
+ * if the file cannot be read, or is neither UTF-8 nor UTF-16.
  *
- * @param otherwise encoding to assume instead of an error, if the file format defines one.
+ * @param otherwise the encoding to assume instead of throwing, if the file format defines one
  */
 export function readInput(file: string, otherwise?: "latin1"): string {
   return readAs(file, (bytes) => decodeText(bytes, otherwise));
 }
 
-/** Like `readInput`, but returns UTF-8 with its line ends, for files longer than any string. */
+/**
+ * Like `readInput`, but returns UTF-8 bytes with the original line endings, for files too large for
+ * a string.
+ */
 export function readInputBytes(file: string): Buffer {
   return readAs(file, toUtf8);
 }
@@ -46,17 +49,17 @@ function cureOf({ isOtherEncoding }: NoTextError, file: string): string {
   if (!isOtherEncoding) return "";
   const words = [shellWord(file), ">", `utf8-${shellWord(path.basename(file))}`].join(" ");
   const command = `iconv -f WINDOWS-1252 -t UTF-8 ${words}`;
-  return `; save it as UTF-8, or convert it from what it is: ${command}`;
+  return `; save it as UTF-8, or convert it from its current encoding, for example: ${command}`;
 }
 
-/** Reason why bytes are not text, phrased to follow the name of the file. */
+/** The bytes cannot be decoded as text. The message is phrased to follow the file name. */
 class NoTextError extends Error {
   /** Whether saving the text in another encoding would help. */
   readonly isOtherEncoding: boolean;
 
   constructor(message: string, isOtherEncoding: boolean) {
     super(message);
-    this.name = "NoTextError";
+    this.name = "NotTextError";
     this.isOtherEncoding = isOtherEncoding;
   }
 }
@@ -64,31 +67,31 @@ class NoTextError extends Error {
 const LINE_FEED = 10;
 const CARRIAGE_RETURN = 13;
 
-/** First bytes of file types that must be unpacked or exported first. */
-const SIGNATURES: readonly (readonly [start: string, what: string])[] = [
-  ["1f8b", "is compressed; unpack it first: gunzip"],
-  ["28b52ffd", "is compressed; unpack it first: unzstd"],
+/** The magic numbers, in hex, of file types that must be unpacked or exported first. */
+const SIGNATURES: readonly (readonly [magic: string, message: string])[] = [
+  ["1f8b", "is compressed; decompress it with gunzip first"],
+  ["28b52ffd", "is compressed; decompress it with unzstd first"],
   ["504b0304", "is a zip archive or a spreadsheet; unpack it, or save the sheet as CSV UTF-8"],
 ];
 
 /**
- * Decodes text as people save it: UTF-8 with or without a byte-order mark, or the UTF-16 of Windows
- * programs, with any line ends.
+ * Decodes UTF-8, with or without a byte-order mark, or the UTF-16 that Windows programs write.
+ * Accepts any line endings.
  *
  *  1. A byte-order mark determines the encoding. Without one, a zero byte in the first character
- *     means UTF-16, since all supported files begin with an ASCII character (RFC 4627, 3).
- *  2. Every line end becomes a line feed, so that parsers handle only one kind.
- *  3. Other encodings are not guessed but refused with the position, because a wrong code page
- *     could make two different keys equal.
+ *     means UTF-16, since all supported files begin with an ASCII character (RFC 4627, section 3).
+ *  2. Every line ending becomes a line feed, so that parsers handle only one kind.
+ *  3. Other encodings are rejected, with the position of the invalid byte. They are not guessed,
+ *     because a wrong code page could make two different keys equal.
  *
- * @throws NoTextError; ERR_STRING_TOO_LONG as Node does
+ * @throws NoTextError, or Node's ERR_STRING_TOO_LONG
  */
 function decodeText(bytes: Buffer, otherwise?: "latin1"): string {
   const text = toUtf8(bytes, otherwise).toString();
   return text.includes("\r") ? text.replace(/\r\n?/g, "\n") : text;
 }
 
-/** Converts to UTF-8 without a byte-order mark; line ends are unchanged. @throws NoTextError */
+/** Converts to UTF-8 without a byte-order mark; line endings are unchanged. @throws NoTextError */
 function toUtf8(bytes: Buffer, otherwise?: "latin1"): Buffer {
   const start = bytes.toString("hex", 0, 4);
   const signature = SIGNATURES.find(([begin]) => start.startsWith(begin));
@@ -120,7 +123,7 @@ function decodeUtf16(bytes: Buffer, encoding: string): string {
   }
   if (text !== undefined && !text.includes("\0")) return text;
   throw new NoTextError(
-    `begins as ${encoding.toUpperCase()} and does not go on so; save it again as UTF-8`,
+    `starts as ${encoding.toUpperCase()} but contains invalid data; save it again as UTF-8`,
     false,
   );
 }
@@ -139,9 +142,10 @@ function notUtf8(bytes: Buffer, at: number): NoTextError {
   return new NoTextError(`is not UTF-8: ${where}`, true);
 }
 
-/** Offset of the first invalid byte; the bytes must not be valid UTF-8. */
+/** Returns the offset of the first invalid byte. The input must be invalid UTF-8. */
 function firstInvalid(bytes: Buffer): number {
-  // A line feed is never part of a longer character, so the search can go line by line.
+  // A line feed byte never occurs inside a multi-byte character, so the search can proceed line by
+  // line.
   const endOf = (start: number) => {
     const found = bytes.indexOf(LINE_FEED, start);
     return found < 0 ? bytes.length : found;

@@ -1,10 +1,10 @@
-// Limits the memory of a process together with the page cache of its files, by a control group of
-// Linux. Data larger than the limit is then read from the device, as on a machine with so little
-// memory.
+// Limits the memory of a process, including the page cache for its files, with a Linux control
+// group (cgroup). Data that exceeds the limit is then read from the device, as on a machine with
+// that much memory.
 //
-// One group serves all trials of a store: pages of its files stay counted in the group that read
-// them first, so a new group would find them in memory for nothing (memory ownership in
-// Documentation/admin-guide/cgroup-v2.rst of Linux).
+// All trials of a store share one cgroup. A cached page stays charged to the cgroup that first read
+// it, so a new cgroup could use those pages without being charged for them (see "Memory Ownership"
+// in Linux's Documentation/admin-guide/cgroup-v2.rst).
 
 import fs from "node:fs";
 import path from "node:path";
@@ -15,21 +15,24 @@ import { UsageError } from "./usage.ts";
 
 const ROOT = "/sys/fs/cgroup";
 
-/** Files of a group, by the version of the interface. */
+/** The parent directory and the control file names for one version of the cgroup interface. */
 interface Version {
   readonly parent: string;
   readonly limit: string;
   readonly peak: string;
-  /** File with a line `oom_kill N`. */
+  /** The file that contains the line `oom_kill N`. */
   readonly events: string;
-  /** Files that keep the group from swapping, with what is written to them. */
+  /** The files that disable swapping for the cgroup, with the values to write to them. */
   readonly noSwap: (bytes: number) => Readonly<Record<string, string>>;
 }
 
-/** Name of a group, with the id of the process that made it. */
+/** Matches the name of a ringbench cgroup, and captures the ID of the process that created it. */
 const GROUP_NAME = /^ringbench-(\d+)-\d+/;
 
-/** Leaf for the processes that may not stay in a group with others below it. */
+/**
+ * The leaf cgroup for the runner's own processes, because cgroup v2 does not allow processes in a
+ * cgroup that has child cgroups with controllers.
+ */
 export const RUNNER_GROUP = "ringbench-runner";
 
 function versionTwo(): Version | undefined {
@@ -65,7 +68,10 @@ function versionOne(): Version | undefined {
   };
 }
 
-/** Path of this process's own group for a controller; "" asks for version 2. */
+/**
+ * Returns the path of this process's cgroup for a v1 controller, or its v2 cgroup if `controller`
+ * is "".
+ */
 function ownGroup(controller: string): string | undefined {
   for (const line of readText("/proc/self/cgroup").split("\n")) {
     const [, controllers, group] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
@@ -77,7 +83,7 @@ function ownGroup(controller: string): string | undefined {
   return undefined;
 }
 
-/** Finds where this process may create groups as it is, without moving to another group. */
+/** Finds where this process can create cgroups without first moving to another cgroup. */
 function ownVersion(): Version | undefined {
   const found = versionTwo();
   if (found === undefined) return versionOne();
@@ -85,23 +91,23 @@ function ownVersion(): Version | undefined {
   return enabled.split(/\s/).includes("memory") ? found : undefined;
 }
 
-/** Returns this process's group of version 2, if that is writable and has the memory controller. */
+/** Returns this process's v2 cgroup, if it is writable and has the memory controller. */
 export function findDelegatedGroup(): string | undefined {
   return versionTwo()?.parent;
 }
 
 /**
- * Whether this process may make groups; `explainNoLimit` says why not. Removes those of runs
- * that were killed together with their reaper.
+ * Returns whether this process can create cgroups; `explainNoLimit` gives the reason if it cannot.
+ * Also removes the cgroups of runs that were killed together with their reaper (reaper.ts).
  *
- * @param found where groups are made; the default is what this process may use
+ * @param found where to create cgroups; by default, the location available to this process
  */
 export function canLimitMemory(found = ownVersion()): boolean {
   if (found !== undefined) removeLeftovers(found.parent);
   return found !== undefined;
 }
 
-/** Throws UsageError, with a fix that suits a program, unless this process may create groups. */
+/** Throws UsageError, with advice for library users, unless this process can create cgroups. */
 export function checkCanLimitMemory(): void {
   if (canLimitMemory()) return;
   throw new UsageError(hasControlGroups() ? NO_DELEGATION : NO_CONTROL_GROUPS);
@@ -115,7 +121,7 @@ export class MemoryGroup {
   readonly #release: () => void;
   #limitBytes = Number.POSITIVE_INFINITY;
 
-  /** Throws UsageError where this process may not make groups. */
+  /** Throws UsageError if this process cannot create cgroups. */
   constructor(limitBytes: number) {
     const found = ownVersion();
     if (found === undefined) throw new UsageError(explainNoLimit());
@@ -125,10 +131,11 @@ export class MemoryGroup {
     this.limit(limitBytes);
   }
 
-  /** Changes the limit, while no process is in the group. */
+  /** Changes the limit. The cgroup must have no processes. */
   limit(bytes: number): void {
     const { limit, noSwap } = this.#version;
-    // The limit with swap may never be the lower one. Kernels without swap lack its file.
+    // The memory-plus-swap limit must never be below the memory limit, so the write order matters.
+    // Kernels without swap support do not have the swap files.
     const all = [...Object.entries(noSwap(bytes)), [limit, String(bytes)] as const];
     for (const [file, text] of bytes < this.#limitBytes ? all.reverse() : all) {
       const place = path.join(this.#dir, file);
@@ -137,47 +144,56 @@ export class MemoryGroup {
     this.#limitBytes = bytes;
   }
 
-  /** Returns the command that starts a program within the group, before it opens any file. */
+  /** Wraps a command so that it joins the cgroup before it opens any file. */
   enter(command: readonly string[]): string[] {
     const within = 'echo $$ > "$0" && exec "$@"';
     return ["/bin/sh", "-c", within, procsOf(this.#dir), ...command];
   }
 
-  /** Takes a process in, and all that it starts from then on. */
+  /** Moves a process into the cgroup. Children that it starts later inherit the cgroup. */
   add(pid: number): void {
     fs.writeFileSync(procsOf(this.#dir), String(pid));
   }
 
-  /** Says so if the system has ended a process of the group for its memory. */
+  /**
+   * Returns an explanation if the kernel has killed a process in the cgroup for exceeding the
+   * limit.
+   */
   whyKilled(who = "it"): string | undefined {
     const events = readText(path.join(this.#dir, this.#version.events));
     if (!/^oom_kill [1-9]/m.test(events)) return undefined;
     const limit = `${Math.floor(this.#limitBytes / 2 ** 20)} MiB`;
-    return `${who} needs more memory than its limit of ${limit}: raise the limit`;
+    return `${who} exceeded its memory limit of ${limit}; raise the limit`;
   }
 
-  /** Largest memory with page cache so far, in bytes. */
+  /** Returns the peak memory usage so far in bytes, including the page cache. */
   peakBytes(): number {
     return Number(readText(path.join(this.#dir, this.#version.peak)));
   }
 
-  /** Removes the group; the kernel may take a moment to let go processes that have ended. */
+  /**
+   * Removes the cgroup. If exited processes have not yet left it, removal is retried when this
+   * process exits.
+   */
   close(): void {
     if (removeGroup(this.#dir)) this.#release();
   }
 }
 
-/** The groups of several processes, by their names. */
+/** One cgroup for each of several named processes. */
 export class MemoryGroups {
   readonly #limitBytes: number | undefined;
   readonly #groups = new Map<string, MemoryGroup>();
 
-  /** @param limitBytes of each; undefined for no limit, and no groups */
+  /** @param limitBytes the limit of each cgroup; if undefined, no cgroups are created */
   constructor(limitBytes: number | undefined) {
     this.#limitBytes = limitBytes;
   }
 
-  /** Stays the same when the process is started again. */
+  /**
+   * Returns the cgroup of a named process, creating it on first use. A restarted process gets the
+   * same cgroup.
+   */
   of(name: string): MemoryGroup | undefined {
     if (this.#limitBytes === undefined) return undefined;
     const group = this.#groups.get(name) ?? new MemoryGroup(this.#limitBytes);
@@ -185,7 +201,9 @@ export class MemoryGroups {
     return group;
   }
 
-  /** Says so if the system has ended one of them for its memory. */
+  /**
+   * Returns an explanation if the kernel has killed one of the processes for exceeding its limit.
+   */
   whyKilled(): string | undefined {
     return [...this.#groups].map(([name, group]) => group.whyKilled(name)).find(Boolean);
   }
@@ -200,24 +218,24 @@ export function hasControlGroups(): boolean {
   return fs.existsSync("/proc/self/cgroup");
 }
 
-/** Returns why this process cannot limit memory, and what would help. */
+/** Explains why this process cannot limit memory, and how to fix that. */
 export function explainNoLimit(): string {
   return hasControlGroups() ? NO_PERMISSION : NO_CONTROL_GROUPS;
 }
 
 const NO_CONTROL_GROUPS =
-  "--memory needs the control groups of Linux, and this system has none; " +
-  "leave --memory out (`memory` in an experiment), or measure on Linux (docs/platforms.md)";
+  "--memory requires Linux control groups, which this system does not have; omit --memory " +
+  "(`memory` in an experiment), or run on Linux (see docs/platforms.md)";
 
 const NO_DELEGATION =
-  "a memory limit needs a control group, and this process may not create one: " +
-  "leave `memory` out, or run the experiment with `ringbench run`, which can get one; " +
-  "docs/benchmarking.md says what a program needs";
+  "a memory limit requires a control group, which this process is not permitted to create; " +
+  "omit `memory`, or run the experiment with `ringbench run`, which can obtain one; see " +
+  "docs/benchmarking.md for what a program needs";
 
 const NO_PERMISSION =
-  "a limit of memory needs a control group, and this process may not make one: run it as root, " +
-  "or log in where systemd serves users, so that `systemd-run --user --scope true` works; " +
-  "a container must be started with writable groups, as docs/container.md shows";
+  "a memory limit requires a control group, which this process is not permitted to create; " +
+  "run as root, or in a systemd user session where `systemd-run --user --scope true` works; " +
+  "in a container, the control groups must be writable (see docs/container.md)";
 
 function procsOf(dir: string): string {
   return path.join(dir, "cgroup.procs");
@@ -230,12 +248,12 @@ function removeLeftovers(parent: string): void {
   }
 }
 
-/** Returns whether it is gone: a process in it may have yet to end. */
+/** Returns whether the cgroup is gone. Removal fails while a process in it is still exiting. */
 function removeGroup(dir: string): boolean {
   return tryRemove({ kind: "controlGroup", path: dir });
 }
 
-/** Skips names that are taken: each thread of a process counts for itself. */
+/** Skips names that are already taken, because each thread of a process has its own counter. */
 function createGroup(parent: string): string {
   for (;;) {
     const dir = path.join(parent, `ringbench-${process.pid}-${created++}`);

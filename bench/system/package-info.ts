@@ -35,7 +35,10 @@ interface PackageJson {
   readonly version?: string;
 }
 
-/** The folder of package.json: a clone, or the installed package. */
+/**
+ * Returns the directory that contains package.json: a clone of the repository, or the installed
+ * package.
+ */
 export function packageDir(): string {
   return packageInfo().dir;
 }
@@ -44,7 +47,10 @@ export function ringbenchVersion(): string {
   return packageInfo().version;
 }
 
-/** Replaces each `docs/x.md` by a valid path, relative if it is below the current folder. */
+/**
+ * Replaces each `docs/x.md` in the text with the page's actual path, which is relative if the page
+ * is under the current directory.
+ */
 export function withPagePaths(text: string): string {
   return text.replaceAll(/\bdocs\/[\w-]+\.md\b/g, (page) => {
     const file = path.join(packageInfo().dir, page);
@@ -58,18 +64,18 @@ interface GitState {
   /** ISO 8601, UTC. */
   readonly gitCommittedAt?: string;
   readonly gitDirty?: boolean;
-  /** The SHA-256 of each file that differs from the commit; "" for one that is gone. */
+  /** The SHA-256 of each file that differs from the commit; "" for a deleted file. */
   readonly gitChanges?: Readonly<Record<string, string>>;
 }
 
 const states = new Map<string, GitState>();
 
 /**
- * The commit, and whether files of it have changed; empty outside a repository. Untracked files do
- * not count: most are settings and results that the user keeps there. Git is asked once, as later
- * changes of the folder do not affect a running process.
+ * Returns the current commit and whether tracked files have changed, or an empty object outside a
+ * repository. Untracked files are ignored, because most are the user's settings and results. The
+ * result is cached, because later changes to the files do not affect a running process.
  *
- * @param dir top folder of the repository; the default is that of this package.
+ * @param dir the root of the repository; by default, the directory of this package
  */
 export function gitState(dir = packageInfo().dir): GitState {
   const state = states.get(dir) ?? readGitState(dir);
@@ -88,7 +94,7 @@ function readGitState(dir: string): GitState {
       });
     const [seconds, gitCommit = ""] = git("rev-list", "-1", "--timestamp", "HEAD").split(/\s/);
     const commit = { gitCommit, gitCommittedAt: new Date(1000 * Number(seconds)).toISOString() };
-    // Names are separated by zeros, so that none has quotes.
+    // With -z, file names are separated by NUL and are never quoted.
     const changed = git("diff", "--name-only", "--no-renames", "--relative", "-z", "HEAD");
     const names = changed.split("\0").filter((name) => name !== "");
     if (names.length === 0) return { ...commit, gitDirty: false };
@@ -98,7 +104,7 @@ function readGitState(dir: string): GitState {
     });
     return { ...commit, gitDirty: true, gitChanges: Object.fromEntries(hashes) };
   } catch {
-    // Without git or a commit, a report is still valid.
+    // A report is still valid if git is not installed or there is no commit.
     return {};
   }
 }

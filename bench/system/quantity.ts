@@ -1,14 +1,14 @@
-// Parses quantities as people write them: 1_000_000, 1e6, 1M; 32MiB, 300 MB; 200ms, 5 s.
+// Parses human-readable quantities: 1_000_000, 1e6, 1M; 32MiB, 300 MB; 200ms, 5 s.
 
 import { quoted } from "../../workloads/nearest.ts";
 
 const QUANTITY = /^([+-]?)(\d+(?:_\d+)*(?:\.\d+)?|\.\d+)(e[+-]?\d+)?\s*([a-zµ]*)$/i;
 
-/** Factor of each unit by its lower-case name; "" if the unit is optional. */
+/** The multiplier of each unit, by lower-case name. An entry for "" makes the unit optional. */
 export type Units = Readonly<Record<string, number>>;
 
 export const COUNT_UNITS: Units = { "": 1, k: 1e3, m: 1e6, g: 1e9 };
-/** Times in milliseconds, which always need a unit. */
+/** Time units in milliseconds. A time always requires a unit. */
 export const TIME_UNITS = { ms: 1, s: 1e3, min: 60e3, h: 3600e3 } as const satisfies Units;
 const PLAIN: Units = { "": 1 };
 /** All spellings of byte units are powers of 1024, as in db_bench. */
@@ -33,11 +33,14 @@ export const BYTE_UNITS: Units = {
 export function parseEngineSetting(name: string, text: string): string | number | boolean {
   if (text === "true" || text === "false") return text === "true";
   const value = parseQuantity(text, name.endsWith("Bytes") ? BYTE_UNITS : PLAIN);
-  // The engine can explain best what is wrong with the text.
+  // Pass any other text through, because the engine can give the best error message for it.
   return Number.isNaN(value) ? text : value;
 }
 
-/** The value as `parseEngineSetting` reads it, with a unit where that is exact: 12MiB. */
+/**
+ * Formats a value for `parseEngineSetting`, with a byte unit if the value is an exact multiple of
+ * one: 12MiB.
+ */
 export function engineSettingText(name: string, value: string | number | boolean): string {
   if (!name.endsWith("Bytes") || typeof value !== "number" || value <= 0) return String(value);
   const unit = ["GiB", "MiB", "KiB"].find((each) => value % BYTE_UNITS[each.toLowerCase()]! === 0);
@@ -45,54 +48,64 @@ export function engineSettingText(name: string, value: string | number | boolean
 }
 
 /**
- * A point before three digits, which many countries write between thousands: 100.000, 12.500. Other
- * fractions of three digits are taken as written, since nobody writes the zero behind 12.5.
+ * Matches a point that may be a thousands separator, as in many locales: 100.000, 12.500. The
+ * trailing zero is the clue, because 12.5 is rarely written as 12.500. Other numbers with three
+ * decimals are read as fractions.
  */
 const POINT_OR_THOUSANDS = /^\+?(?:[1-9]\d{0,2}\.\d\d0|[1-9]\d*\.000)(?![\de])/i;
 
-/** Whether the point of a number may be a decimal sign or one between thousands. */
+/**
+ * Returns whether the point in a number could be either a decimal point or a thousands separator.
+ */
 export function isAmbiguous(text: string): boolean {
   return POINT_OR_THOUSANDS.test(text.trim());
 }
 
 /**
- * Parses a count, a rate or a size. Returns NaN as `parseQuantity` does, and for an ambiguous
- * number: read as a hundred, a limit of 100.000 would let every store pass.
+ * Parses a count, a rate or a size. Returns NaN when `parseQuantity` does, and also for an
+ * ambiguous number: if a threshold of 100.000 were read as 100, every store would pass it.
  */
 export function parseAmount(text: string, units: Units): number {
   return isAmbiguous(text) ? Number.NaN : parseQuantity(text, units);
 }
 
-/** Groups: digits, sign, three digits, further thousands, unit. */
+/**
+ * Captures the leading digits, the separator, the next three digits, any further groups, and the
+ * unit.
+ */
 const GROUPED = /^([1-9]\d*)([.,'’ \u00a0\u202f])(\d{3})((?:\2\d{3})*)\s*([a-zµ]*)$/i;
 
 /**
- * Explains a number with a decimal comma, or with signs between its thousands, and names what it
- * can mean: `"100.000" can mean 100 or 100000: write one of the two`. Undefined for other texts.
+ * Returns an error message for a number with a decimal comma or thousands separators, with its
+ * possible meanings: `"100.000" could mean 100 or 100000; write one of these`. Returns undefined
+ * for any other text.
  *
- * @param isWhole leaves out what is no whole number
+ * @param isWhole whether to suggest only integers
  */
 export function explainSigns(text: string, units: Units, isWhole: boolean): string | undefined {
   const [, first, sign = "", digits, more = "", unit] = GROUPED.exec(text.trim()) ?? [];
   if (first === undefined) {
     const point = text.trim().replace(",", ".");
     if (point === text.trim() || Number.isNaN(parseQuantity(point, units))) return undefined;
-    return `${quoted(text)} has a decimal comma: write ${point}`;
+    return `${quoted(text)} has a decimal comma; write ${point}`;
   }
   const many = `${first}${digits}${more.replaceAll(sign, "")}${unit}`;
   if (Number.isNaN(parseQuantity(many, units))) return undefined;
   const few = `${Number(`${first}.${digits}`)}${unit}`;
   const isDecimal = more === "" && (sign === "." || sign === ",");
   if (isDecimal && (!isWhole || Number.isInteger(parseQuantity(few, units)))) {
-    return `${quoted(text)} can mean ${few} or ${many}: write one of the two`;
+    return `${quoted(text)} could mean ${few} or ${many}; write one of these`;
   }
-  return `${quoted(text)} has a sign between the thousands: write ${many}`;
+  return `${quoted(text)} has a thousands separator; write ${many}`;
 }
 
-/** A comma within a number: 1,000 or 1,5KiB. A list may have 16,128, but never 000 or 024. */
+/**
+ * Matches a comma that is part of a number: 1,000 or 1,5KiB. "16,128" may be a list, but a list
+ * item never has a leading zero, as in 000 or 024.
+ */
 const OWN_COMMA = /,0\d|^\d{1,2},\d+(%|[a-zµ]+)$/i;
 
-/** Whether a text with commas is one number, and so no list. */
+/** Returns whether a text with commas is a single number rather than a list. */
 export function hasOwnComma(text: string): boolean {
   return OWN_COMMA.test(text.trim());
 }
@@ -107,7 +120,7 @@ export function parseQuantity(text: string, units: Units): number {
   return Number(`${sign}${digits!.replaceAll("_", "")}${exponent}`) * unit;
 }
 
-/** Formats a size as a flag takes it, rounded down: 300MB. */
+/** Formats a size in flag syntax, rounded down to megabytes: 300MB. */
 export function megabytes(bytes: number): string {
   return `${Math.floor(bytes / 2 ** 20)}MB`;
 }

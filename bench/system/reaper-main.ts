@@ -1,4 +1,5 @@
-// Removes what a process has left that has died. Its reaper (reaper.ts) sends the list on stdin.
+// Cleans up the resources left behind by a process that has died. That process's reaper shell
+// (reaper.ts) sends the list of resources on stdin.
 
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,7 +10,8 @@ const RETRY_MS = 50;
 const ATTEMPTS = 1200;
 
 const resources = (await json(process.stdin)) as readonly Resource[];
-// Processes go first, since they write to the folders and occupy the control groups.
+// Kill the processes first, because they write to the directories and keep the control groups in
+// use.
 for (const each of resources) if (each.kind === "process") tryRemove(each);
 let left = resources.filter(({ kind }) => kind !== "process").reverse();
 for (let attempt = 0; attempt < ATTEMPTS && left.length > 0; attempt++) {

@@ -1,13 +1,16 @@
-// Removes processes, folders and control groups however this process ends, with no signal handler.
+// Cleans up child processes, directories and control groups no matter how this process exits,
+// without using signal handlers.
 //
-//  1. While anything is registered, a shell (the reaper) holds a pipe from this process. Each
-//     change sends it the complete list as one line of JSON, and it keeps the last line.
-//  2. At a normal exit this process removes what is registered, and sends the list of what is left.
-//  3. The pipe closes when this process or thread ends, by `kill -9` too. Unless the list is empty,
-//     the shell passes it to reaper-main.ts.
+//  1. While any resource is registered, a shell (the reaper) holds a pipe from this process. After
+//     each change, this process sends the complete list as one line of JSON. The shell keeps the
+//     last line.
+//  2. On a normal exit, this process removes the registered resources and sends the list of any
+//     that remain.
+//  3. The pipe closes when this process or thread exits, even through `kill -9`. If the list is not
+//     empty, the shell passes it to reaper-main.ts.
 //
-// A shell waits, and not Node, whose start and memory would disturb every measurement. The shell
-// never interprets the list, so paths may have any characters.
+// The waiting process is a shell because Node's startup cost and memory would disturb every
+// measurement. The shell never interprets the list, so paths may contain any characters.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
@@ -27,7 +30,9 @@ const registered = new Set<Resource>();
 let reaper: ChildProcess | undefined;
 let isEnabled = true;
 
-/** Removes the resource when this process ends. Returns the function that cancels this. */
+/**
+ * Registers a resource for removal when this process exits. Returns a function that unregisters it.
+ */
 export function removeAtEnd(resource: Resource): () => void {
   const release = (): void => {
     cancel();
@@ -42,20 +47,22 @@ export function removeAtEnd(resource: Resource): () => void {
 }
 
 /**
- * Kills a child if it still runs when this process ends, even if it is suspended.
+ * Kills a child process if it is still running when this process exits, even if the child is
+ * suspended.
  *
- * @param scope "group" also kills what it has started; it must have been spawned with `detached`.
+ * @param scope "group" also kills the child's descendants; the child must have been spawned with
+ *        `detached`
  */
 export function killAtEnd(child: ChildProcess, scope: "process" | "group"): void {
-  // A child that could not be started has no id.
+  // A child that failed to spawn has no PID.
   if (child.pid === undefined) return;
   const pid = scope === "group" ? -child.pid : child.pid;
   child.once("exit", removeAtEnd({ kind: "process", pid }));
 }
 
 /**
- * For a worker whose folders are within one that its parent removes. Workers are killed routinely,
- * and their reapers would then run during the next measurement.
+ * Disables the reaper in a worker whose directories are inside one that its parent removes. Workers
+ * are killed routinely, and their reapers would otherwise run during the next measurement.
  */
 export function disableReaper(): void {
   isEnabled = false;
@@ -74,12 +81,12 @@ function startReaper(): ChildProcess {
   const args = ["-c", SCRIPT, "ringbench-reaper", process.execPath, fileURLToPath(MAIN)];
   const shell = spawn("/bin/sh", args, {
     stdio: ["pipe", "ignore", "ignore"],
-    // In a session of its own, it is spared by the signals of a terminal, such as that of Ctrl-C.
+    // In its own session, the reaper does not receive terminal signals such as Ctrl-C.
     detached: true,
     cwd: "/",
     env: { ...process.env, NODE_OPTIONS: "" },
   });
-  // A benchmark works without a reaper, and the next one reports what a killed one has left.
+  // Ignore errors: a benchmark works without a reaper, and the next run reports any leftovers.
   shell.on("error", () => {});
   shell.stdin?.on("error", () => {});
   shell.unref();

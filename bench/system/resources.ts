@@ -1,15 +1,21 @@
-// What a benchmark must not leave behind, and how each kind is removed.
+// The kinds of resources that a benchmark must clean up, and how to remove each kind.
 
 import fs from "node:fs";
 
 export type Resource =
   /** A negative id names a process group, as in kill(2). */
   | { readonly kind: "process"; readonly pid: number }
-  /** `parents` were created for the folder, the outermost first; they go only if they are empty. */
+  /**
+   * `parents` are the directories created for this one, outermost first. They are removed only if
+   * empty.
+   */
   | { readonly kind: "folder"; readonly path: string; readonly parents: readonly string[] }
   | { readonly kind: "controlGroup"; readonly path: string };
 
-/** Returns false if it is still there, as when a killed process has yet to leave it. */
+/**
+ * Removes a resource. Returns false if it still exists, for example because a killed process is
+ * still using it.
+ */
 export function tryRemove(resource: Resource): boolean {
   try {
     if (resource.kind === "process") process.kill(resource.pid, "SIGKILL");
@@ -20,7 +26,7 @@ export function tryRemove(resource: Resource): boolean {
     }
     return true;
   } catch (error) {
-    // A process that cannot be signalled has ended, and its id must not be used again.
+    // A process that cannot be signalled has exited. Do not retry, because its PID may be reused.
     return resource.kind === "process" || (error as NodeJS.ErrnoException).code === "ENOENT";
   }
 }

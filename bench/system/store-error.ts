@@ -1,25 +1,28 @@
-// Errors of stores that people run. Decide by `code`, never by the message.
+// Errors from external stores such as Redis or PostgreSQL. Match on `code`, never on the message.
 
 /**
- * - `STORE_ADDRESS`: no store has an address like this, a part of it would not be used or has two
- *   meanings, or a store of another kind is there.
- * - `STORE_PACKAGE`: the driver of the store is not installed.
- * - `STORE_PROGRAM`: a server that ringbench starts is not installed, or ended before it served.
- * - `STORE_COMMAND`: a command that was to be a fault, or to undo one, failed.
- * - `STORE_UNREACHABLE`: nothing answers at the address.
- * - `STORE_PASSWORD`: the store refuses the name or the password.
- * - `STORE_CERTIFICATE`: the certificate of the store does not fit.
- * - `STORE_LEVEL`: the store has no such level of consistency, or too few replicas for it.
- * - `STORE_UNSUPPORTED`: the store cannot do what the workload, or a fault, asks for.
- * - `STORE_FOREIGN`: keys that ringbench did not write are where the run would write.
+ * - `STORE_ADDRESS`: the address is not valid for any store, has an unused or ambiguous part, or
+ *   points to a different kind of store.
+ * - `STORE_PACKAGE`: the store's driver is not installed.
+ * - `STORE_PROGRAM`: a server that ringbench starts is not installed, or exited during startup.
+ * - `STORE_COMMAND`: a command that injects or undoes a fault failed.
+ * - `STORE_UNREACHABLE`: no server responds at the address.
+ * - `STORE_PASSWORD`: the store rejected the user name or password.
+ * - `STORE_CERTIFICATE`: TLS certificate verification failed.
+ * - `STORE_LEVEL`: the store does not have this consistency level, or has too few replicas for it.
+ * - `STORE_UNSUPPORTED`: the store does not support something that the workload or a fault
+ *   requires.
+ * - `STORE_FOREIGN`: the run's key space contains keys that ringbench did not write.
  * - `STORE_EMPTY`: there are no records to read.
- * - `STORE_READ_ONLY`: the store takes no writes, perhaps until another server takes over.
- * - `STORE_FULL`: the store has no room left.
- * - `STORE_LOST`: the connection ended; the operation may have happened.
- * - `STORE_TIMEOUT`: no answer came in time; the operation may have happened.
- * - `STORE_REPLICAS`: too few replicas are up, or have the write; it is no acknowledged one.
- * - `STORE_OUTRUN`: an update by compare-and-set was given up; it has not happened.
- * - `STORE_REFUSED`: any other refusal; the message is the store's.
+ * - `STORE_READ_ONLY`: the store does not accept writes, possibly until a failover completes.
+ * - `STORE_FULL`: the store is out of memory or disk space.
+ * - `STORE_LOST`: the connection was lost; the operation may have been applied.
+ * - `STORE_TIMEOUT`: the request timed out; the operation may have been applied.
+ * - `STORE_REPLICAS`: too few replicas are up or have confirmed the write, so it is not
+ *   acknowledged.
+ * - `STORE_OUTRUN`: a compare-and-set update kept conflicting and was abandoned; it was not
+ *   applied.
+ * - `STORE_REFUSED`: any other rejection; the message comes from the store.
  */
 export type StoreErrorCode =
   | "STORE_ADDRESS"
@@ -42,15 +45,15 @@ export type StoreErrorCode =
   | "STORE_REFUSED";
 
 /**
- * A store may be so for a while: another server takes over, or somebody makes room. One that has
- * taken no write yet is set up wrongly.
+ * Conditions that may be temporary: they end when a failover completes or space is freed. If the
+ * store has not yet accepted any write, they indicate a misconfiguration instead.
  */
 const PASSING_CODES: ReadonlySet<string> = new Set<StoreErrorCode>([
   "STORE_READ_ONLY",
   "STORE_FULL",
 ]);
 
-/** After these no operation can succeed, so that a run ends. */
+/** No operation can succeed after these errors, so they abort the run. */
 const FATAL_CODES: ReadonlySet<string> = new Set<StoreErrorCode>([
   "STORE_PASSWORD",
   "STORE_CERTIFICATE",
@@ -60,7 +63,9 @@ const FATAL_CODES: ReadonlySet<string> = new Set<StoreErrorCode>([
   ...(PASSING_CODES as ReadonlySet<StoreErrorCode>),
 ]);
 
-/** Whether a store that has taken writes may take them again after an error with this code. */
+/**
+ * Returns whether a store that has accepted writes before may recover from an error with this code.
+ */
 export function mayPass(code: string): boolean {
   return PASSING_CODES.has(code);
 }
@@ -75,7 +80,7 @@ export class StoreError extends Error {
   }
 }
 
-/** The part of `StoreClient` that is the same for all of these stores. */
+/** The members of `StoreClient` that are the same for all external stores. */
 export const STORE_ERRORS = {
   codeOf: (error: unknown): string | undefined =>
     error instanceof StoreError ? error.code : undefined,

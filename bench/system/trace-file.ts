@@ -1,11 +1,11 @@
-// Reads the file of `--trace`.
+// Reads the trace file given with `--trace`.
 
 import { WorkloadError } from "../../workloads/errors.ts";
 import { OperationTrace } from "../../workloads/patterns/trace.ts";
 import { readInputBytes } from "./input-file.ts";
 import { UsageError } from "./usage.ts";
 
-/** Throws UsageError with the number of a line that is malformed. */
+/** Throws UsageError, with the line number, if a line is malformed. */
 export function readTrace(file: string): OperationTrace {
   const text = readInputBytes(file);
   try {

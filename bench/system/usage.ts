@@ -1,13 +1,14 @@
-// Errors for wrong usage: one line with the problem and the nearest valid choice.
+// Exit codes and usage errors. A usage error is one line that states the problem and suggests valid
+// choices.
 
 import { quoted, unknownName } from "../../workloads/nearest.ts";
 
-/** Exit codes, shared by all verbs. */
+/** Exit codes, shared by all commands. */
 export const Exit = {
   ok: 0,
-  /** The result is negative: regressed, violated, not conforming. */
+  /** The verdict is negative: a regression, a violation or a conformance failure. */
   bad: 1,
-  /** Nothing was measured, or not enough for a verdict. */
+  /** Nothing was measured, or too little to reach a verdict. */
   cannotTell: 2,
   usage: 64,
   failed: 70,
@@ -15,12 +16,12 @@ export const Exit = {
 } as const;
 export type Exit = (typeof Exit)[keyof typeof Exit];
 
-/** Receives warnings about things that do not prevent the work. */
+/** Receives non-fatal warnings. */
 export interface WarningSink {
   warn(line: string): void;
 }
 
-/** Receives what a worker process or thread writes, in chunks that need not be complete lines. */
+/** Receives the output of a worker process or thread, in chunks that may not be complete lines. */
 export type OnOutput = (stream: "stdout" | "stderr", text: string) => void;
 
 /** An error in the user's input; the message is one line. */
@@ -31,15 +32,21 @@ export class UsageError extends Error {
   }
 }
 
-/** Up to this many choices are listed; of more, only the nearest is named. */
+/**
+ * Up to this many choices are listed in full. For longer lists, only the closest match is
+ * suggested.
+ */
 const LISTED_MAX = 9;
 
-/** Returns a valid choice; throws UsageError with all choices, or with the nearest of many. */
+/**
+ * Returns `given` if it is a valid choice. Otherwise throws UsageError, listing all choices or
+ * suggesting the closest.
+ */
 export function oneOf<T extends string>(what: string, given: string, choices: readonly T[]): T {
   if ((choices as readonly string[]).includes(given)) return given as T;
   if (choices.length > 0 && choices.length <= LISTED_MAX) {
     const all = choices.length === 1 ? choices[0] : `one of ${choices.join(", ")}`;
-    throw new UsageError(`unknown ${what} ${quoted(given)}; it is ${all}`);
+    throw new UsageError(`unknown ${what} ${quoted(given)}; expected ${all}`);
   }
   throw new UsageError(unknownName(what, given, choices));
 }
@@ -50,6 +57,6 @@ export function parseList(flag: string, text: string): string[] {
     .split(",")
     .map((name) => name.trim())
     .filter((name) => name !== "");
-  if (names.length === 0) throw new UsageError(`${flag} names nothing`);
+  if (names.length === 0) throw new UsageError(`${flag} requires at least one value`);
   return names;
 }

@@ -1,12 +1,12 @@
-// Text that is shown or stored never has the password of a store in it.
+// Redacts store passwords from any text that is displayed or saved.
 
-/** What stands for a password in a command. */
+/** The placeholder for a redacted password. */
 const HIDDEN = "***";
 
 /**
- * Removes name and password from the address in a text: redis://me:secret@host becomes redis://host.
- * A password may have any character, so everything up to the last "@" of the line goes. One that is
- * a parameter is hidden: mine://host/?token=secret
+ * Removes the credentials from an address in a text: redis://me:secret@host becomes redis://host. A
+ * password may contain any character, so everything up to the last "@" on the line is removed. A
+ * secret in a query parameter, as in mine://host/?token=secret, is replaced with the placeholder.
  */
 export function withoutPasswords(text: string): string {
   const places = text.replace(/([a-z][a-z0-9+-]*:\/\/).*@/gi, "$1");
@@ -15,7 +15,10 @@ export function withoutPasswords(text: string): string {
   });
 }
 
-/** Plain data as JSON, each text in it without passwords, and so the commands of faults. */
+/**
+ * Serialises plain data as JSON, with passwords redacted from all strings and from the `run` and
+ * `undo` commands of faults.
+ */
 export function jsonWithoutPasswords(data: unknown): string {
   return JSON.stringify(data, (name, value: unknown) => {
     if (typeof value === "string") return withoutPasswords(value);
@@ -24,7 +27,7 @@ export function jsonWithoutPasswords(data: unknown): string {
   });
 }
 
-/** Names of flags, variables and settings that have a password for a value. */
+/** Matches the names of flags, variables and settings whose value is a password. */
 const SECRETS = [
   /^[\w.-]*(passw(or)?d|passphrase)$/i,
   /^([\w.-]*[_.-])?(pass|pwd|secret|token|auth)$/i,
@@ -32,7 +35,7 @@ const SECRETS = [
 ];
 const isSecret = (name: string) => SECRETS.some((each) => each.test(name));
 
-/** Flags whose names do not say it, by the programs that have them. */
+/** Password flags that `SECRETS` does not match, by program name. */
 const SHORT_FLAGS: Readonly<Record<string, string>> = {
   "redis-cli": "-a",
   "valkey-cli": "-a",
@@ -44,7 +47,7 @@ const SHORT_FLAGS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Hides the passwords in the words of a command: those in addresses, and the values of names such
+ * Redacts the passwords in a command's arguments: those in addresses, and the values of names such
  * as `--password` or `PGPASSWORD=`.
  */
 export function commandWithoutPasswords(words: readonly string[]): string[] {
@@ -60,7 +63,9 @@ export function commandWithoutPasswords(words: readonly string[]): string[] {
   });
 }
 
-/** Hides in a text, such as what a command has printed, the passwords that the command has. */
+/**
+ * Redacts the passwords in a command's arguments from another text, such as the command's output.
+ */
 export function outputWithoutPasswords(text: string, words: readonly string[]): string {
   const shown = commandWithoutPasswords(words);
   // Some flags take NAME:PASSWORD.

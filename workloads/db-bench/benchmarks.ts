@@ -9,13 +9,14 @@ export interface DbBenchmark {
   /** One line for `--help` and reports. */
   readonly description: string;
   /**
-   * `operations`: many operations on one key each. `scan`: one cursor passes over the store, and
-   * every record counts as an operation; the client issues a single scan. `batches`: puts in
-   * batches of DB_BENCH_BATCH_SIZE; each put counts as an operation. `compaction`: compacting the
-   * store is the only operation, and clients issue none.
+   * - `operations`: many single-key operations.
+   * - `scan`: the client issues a single scan over the store, and each record counts as an
+   *   operation.
+   * - `batches`: puts in batches of DB_BENCH_BATCH_SIZE; each put counts as an operation.
+   * - `compaction`: the only operation is compacting the store; the clients issue no operations.
    */
   readonly shape: "operations" | "scan" | "batches" | "compaction";
-  /** The kind of all operations; for mixgraph, of most of them. */
+  /** The kind of every operation; for mixgraph, the most frequent kind. */
   readonly kind: OperationKind;
   /** Keys in ascending order, random with replacement, or drawn as in mixgraph.ts. */
   readonly order: "sequential" | "random" | "mixgraph";
@@ -23,19 +24,21 @@ export interface DbBenchmark {
   readonly reverse: boolean;
   /** `empty`: the store is emptied first. `filled`: it must hold the records of the load phase. */
   readonly store: "empty" | "filled";
-  /** Additional bytes of each key, which ensure that no key is found. */
+  /** The number of bytes appended to each key so that no key is found. */
   readonly extraKeyBytes: number;
   /** Divisor for the requested numbers of keys and operations; the result is at least 1. */
   readonly divisor: number;
-  /** Whether writes use the durability `sync`, whatever that of the run. */
+  /** Whether writes use `sync` durability regardless of the run's setting. */
   readonly synced: boolean;
-  /** Whether compactions that earlier writes have left behind may still run beside it. */
+  /** Whether the benchmark starts without waiting for compactions caused by earlier writes. */
   readonly unsettled: boolean;
-  /** Whether another client overwrites random keys meanwhile; it is excluded from the figures. */
+  /**
+   * Whether an extra client overwrites random keys concurrently. Its operations are not measured.
+   */
   readonly writerBeside: boolean;
 }
 
-/** Sorted as they run: fills, then reads, then other writes, with deletes last. */
+/** In execution order: fills, then reads, then other writes, with deletes last. */
 export const DB_BENCHMARK_NAMES = [
   "fillsync",
   "fillbatch",
@@ -87,7 +90,7 @@ const BENCHMARKS: Readonly<Record<DbBenchmarkName, Omit<DbBenchmark, "name">>> =
   },
   fillbatch: {
     ...FILL,
-    description: `puts in key order into an empty store, ${DB_BENCH_BATCH_SIZE} to a batch`,
+    description: `puts in key order into an empty store, ${DB_BENCH_BATCH_SIZE} per batch`,
     shape: "batches",
     order: "sequential",
   },
@@ -111,26 +114,26 @@ const BENCHMARKS: Readonly<Record<DbBenchmarkName, Omit<DbBenchmark, "name">>> =
   readrandom: { ...COMMON, description: "gets of random keys", kind: OperationKind.read },
   readmissing: {
     ...COMMON,
-    description: "gets of random keys that are not there",
+    description: "gets of random keys that do not exist",
     kind: OperationKind.read,
     extraKeyBytes: 1,
   },
-  readseq: { ...PASS, description: "one cursor forward over the records" },
-  readreverse: { ...PASS, description: "one cursor backward over the records", reverse: true },
+  readseq: { ...PASS, description: "one forward scan over the records" },
+  readreverse: { ...PASS, description: "one reverse scan over the records", reverse: true },
   seekrandom: {
     ...COMMON,
-    description: "seeks to random keys, each reading the record there",
+    description: "seeks to random keys, each reading one record",
     kind: OperationKind.scan,
   },
   readwhilewriting: {
     ...COMMON,
-    description: "gets of random keys while one more client overwrites random keys",
+    description: "gets of random keys while an extra client overwrites random keys",
     kind: OperationKind.read,
     writerBeside: true,
   },
   mixgraph: {
     ...COMMON,
-    description: "gets, puts and short scans by the laws of a social graph (Cao et al., FAST 2020)",
+    description: "gets, puts and short scans modelled on a social graph (Cao et al., FAST 2020)",
     kind: OperationKind.read,
     order: "mixgraph",
   },
@@ -153,7 +156,10 @@ export function findDbBenchmark(name: string): DbBenchmark {
   throw new WorkloadError("WORKLOAD_UNKNOWN", message);
 }
 
-/** Number of operations for `operations` requested ones: fewer for some, as in db_bench. */
+/**
+ * Returns the number of operations to run for a requested number. As in db_bench, some benchmarks
+ * run fewer.
+ */
 export function dbBenchOperations(benchmark: DbBenchmark, operations: number): number {
   if (benchmark.shape === "compaction") return 1;
   return Math.max(1, Math.floor(operations / benchmark.divisor));

@@ -22,7 +22,10 @@ import {
 export interface DbBenchOptions {
   /** One of DB_BENCHMARK_NAMES. */
   readonly benchmark: string;
-  /** Size of the key range, 1 to 2^52; a benchmark with a divisor uses its first part. */
+  /**
+   * The size of the key range, 1 to 2^52. A benchmark with a `divisor` uses only the first records
+   * / divisor keys.
+   */
   readonly records: number;
   /** Number of operations over all clients; for a scan, the maximum number of records to read. */
   readonly operations: number;
@@ -52,7 +55,7 @@ export class DbBenchWorkload implements Workload {
   private readonly random: Random;
   private readonly keyBytes: number;
   private readonly makeValues: () => Values;
-  /** Created for the first client that writes, since it takes tens of milliseconds. */
+  /** Created lazily for the first client that writes, because that takes tens of milliseconds. */
   private made: Values | undefined;
   private mixgraph: Mixgraph | undefined;
 
@@ -80,7 +83,8 @@ export class DbBenchWorkload implements Workload {
     this.random = new Random(seed);
     this.makeValues = () => {
       const values = valuesOf(seed, compressionRatio, valueBytes);
-      // A warm-up has some more, and runs that end by the clock do not know how many.
+      // Prepare twice as many values to cover the warm-up. For a time-limited run, the count is
+      // unknown, so prepare all of them.
       values.make(operations === 0 ? Number.POSITIVE_INFINITY : 2 * Math.max(records, operations));
       return values;
     };
@@ -146,8 +150,8 @@ export class DbBenchWorkload implements Workload {
 }
 
 /**
- * Validates options and returns those with a default, without creating the workload. Throws
- * WORKLOAD_UNKNOWN for the benchmark, WORKLOAD_VALUE for numbers out of range.
+ * Validates the options, and returns the optional ones with their defaults applied. Throws
+ * WORKLOAD_UNKNOWN for an unknown benchmark, and WORKLOAD_VALUE for numbers out of range.
  */
 function checkDbBench(options: DbBenchOptions): {
   readonly valueBytes: number;
@@ -162,32 +166,37 @@ function checkDbBench(options: DbBenchOptions): {
   checkInteger("value size", valueBytes, 0, 2 ** 30);
   checkInteger("key size", keyBytes, 8, 65_534);
   if (!(compressionRatio >= 0 && compressionRatio <= 1)) {
-    throw new WorkloadError("WORKLOAD_VALUE", "the compression ratio must be from 0 to 1");
+    throw new WorkloadError(
+      "WORKLOAD_VALUE",
+      `the compression ratio must be from 0 to 1, got ${compressionRatio}`,
+    );
   }
   return { valueBytes, keyBytes, compressionRatio };
 }
 
-let latest: { readonly made: string; readonly values: Values } | undefined;
+let latest: { readonly key: string; readonly values: Values } | undefined;
 
 /**
- * The values for these settings. A suite runs many benchmarks with the same ones in a row, and
- * filling a pool takes longer than a short run: they share one.
+ * Returns the values for these settings, and caches the most recent result. A suite runs many
+ * benchmarks in a row with the same settings, and filling a pool takes longer than a short run.
  */
 function valuesOf(seed: number, compressionRatio: number, valueBytes: number): Values {
   const made = [seed, compressionRatio, valueBytes].join(" ");
-  if (latest?.made !== made) {
+  if (latest?.key !== made) {
     const random = new Random(seed).split("values");
-    latest = { made, values: new Values(random, compressionRatio, valueBytes) };
+    latest = { key: made, values: new Values(random, compressionRatio, valueBytes) };
   }
   return latest.values;
 }
 
-/** Largest number of views into a pool; each is an object of some hundred bytes. */
+/**
+ * The maximum number of views into a pool. Each view is an object of a few hundred bytes at most.
+ */
 const VIEWS_MAX = 65_536;
 
 /**
- * Consecutive values from a pool. A short run needs few of them, and making all takes longer than
- * the run.
+ * Consecutive values from a pool, created on demand. A short run needs few values, and creating all
+ * of them would take longer than the run.
  */
 class Values {
   readonly views: Uint8Array[] = [];
@@ -202,7 +211,7 @@ class Values {
     this.viewsMax = Math.min(fitting, VIEWS_MAX);
   }
 
-  /** Makes the first `count` values, or all if there are fewer. */
+  /** Creates the first `count` values, or as many as the pool allows. */
   make(count: number): void {
     const { views, valueBytes } = this;
     const wanted = Math.min(count, this.viewsMax);
@@ -212,7 +221,7 @@ class Values {
     }
   }
 
-  /** The index of the value after this one; the values start over at their end. */
+  /** Returns the index of the next value, wrapping around after the last one. */
   after(index: number): number {
     if (index + 1 < this.views.length) return index + 1;
     this.make(2 * this.views.length);
@@ -230,9 +239,9 @@ const NOTHING = new Uint8Array(0);
 interface DbBenchClientOptions {
   readonly kind: OperationKind;
   readonly keyBytes: number;
-  /** For writes. */
+  /** The values to write; absent if the client does not write. */
   readonly values?: Values;
-  /** Number of records per scan; the default is 0. */
+  /** The number of records per scan. Default: 1. */
   readonly scanLength?: number;
 }
 
@@ -274,7 +283,10 @@ class DbBenchClient implements WorkloadClient {
   }
 }
 
-/** Number of values of each size, used in turn so that overwriting a key changes its bytes. */
+/**
+ * The number of distinct values of each size. Clients rotate through them, so that overwriting a
+ * key changes its bytes.
+ */
 const MIXGRAPH_TURNS = 16;
 
 /** State shared by the clients of mixgraph. */
@@ -292,7 +304,7 @@ class Mixgraph {
   }
 }
 
-/** Prepared values, indexed by size and then by turn. */
+/** Prepared values, indexed by size and then by variant. */
 type ValuesBySize = readonly (readonly Uint8Array[])[];
 
 /** Creates `each` views for every size from 0 to `largest`, spread over the pool. */
@@ -313,7 +325,7 @@ interface MixgraphClientOptions {
   readonly random: Random;
 }
 
-/** A client that follows the laws of mixgraph.ts. */
+/** A client that draws its operations from the distributions in mixgraph.ts. */
 class MixgraphClient implements WorkloadClient {
   private readonly keys: MixgraphKeys;
   private readonly values: ValuesBySize;

@@ -1,23 +1,24 @@
-// Mixgraph: gets, puts and short scans as observed in Facebook's stores. The model is that of Cao,
+// Mixgraph: gets, puts and short scans as observed in Facebook's stores. The model is from Cao,
 // Dong, Vemuri and Du, "Characterizing, Modeling, and Benchmarking RocksDB Key-Value Workloads at
-// Facebook", FAST 2020, section 7, with the parameters of its Prefix_dist; the steps are those of
-// db_bench's mixgraph.
+// Facebook", FAST 2020, section 7, with the parameters of its Prefix_dist workload. The steps
+// follow db_bench's mixgraph.
 //
-// The laws:
-//  1. Key ranges. The keys are divided into n equal ranges. The probability of the x-th hottest, x
-//     = 1 .. n, is proportional to p(x) = a e^(bx) + c e^(dx). As in db_bench the shares are whole
-//     numbers: floor(m p(x)), m = floor(1 / p(n)) + 1. A seed shuffles the ranges over the key
-//     space.
+// The distributions:
+//  1. Key range. The keys are divided into n equal ranges. The probability of the x-th hottest
+//     range (x from 1 to n) is proportional to p(x) = a e^(bx) + c e^(dx). As in db_bench, the
+//     weights are integers: floor(m p(x)), with m = floor(1 / p(n)) + 1. The seed shuffles the
+//     ranges over the key space.
 //  2. Key within its range. u is uniform over the multiples of 1/size in [0, 1), and s = ceil((u /
-//     a')^(1 / b')), so that P(s <= x) = a' x^b': few s are hot. A hash of s selects the key, which
-//     scatters hot keys.
-//  3. Kind: get, put or scan, by their shares.
-//  4. Sizes of values and lengths of scans: the generalized Pareto law with theta 0, ceil(sigma
-//     (v^-k - 1) / k), v uniform in (0, 1]. Sizes above their `max` are reduced modulo `max`;
-//     lengths always are, and are at least 1.
+//     a')^(1 / b')), so that P(s <= x) = a' x^b' and a few values of s are hot. A hash of s selects
+//     the key, which scatters the hot keys.
+//  3. Operation kind: get, put or scan, in fixed proportions.
+//  4. Value sizes and scan lengths: the generalised Pareto distribution with theta 0, ceil(sigma
+//     (v^-k - 1) / k), with v uniform in (0, 1]. Sizes above their `max` are reduced modulo `max`.
+//     Lengths are always reduced modulo `max`, and are at least 1.
 //
-// db_bench derives all four from one random number; here each has its own draw, so that the size of
-// a value does not depend on its key. The sine of the query rate is left to an open loop.
+// db_bench derives all four from one random number. Here each has its own draw, so that the size of
+// a value does not depend on its key. db_bench's sinusoidal query rate is not modelled here; the
+// rate is set by the open-loop load model.
 
 import { hashNumber, moduloPair } from "../generators/scatter.ts";
 import type { Random } from "../random.ts";
@@ -35,11 +36,11 @@ export const MIXGRAPH_RANGE_LAW = {
 /** P(s <= x) = a x^b. */
 export const MIXGRAPH_KEY_LAW = { a: 0.002312, b: 0.3467 } as const;
 
-/** The generalized Pareto law with theta 0, and its upper limit. */
+/** The parameters of the generalised Pareto distribution with theta 0, and its upper limit. */
 export const MIXGRAPH_VALUE_LAW = { k: 0.2615, sigma: 25.45, max: 1024 } as const;
 export const MIXGRAPH_SCAN_LAW = { k: 2.517, sigma: 14.236, max: 10_000 } as const;
 
-/** Share of each kind of operation. */
+/** The fraction of operations of each kind. */
 export const MIXGRAPH_SHARES = { get: 0.83, put: 0.14, scan: 0.03 } as const;
 
 interface ParetoLaw {
@@ -47,12 +48,12 @@ interface ParetoLaw {
   readonly sigma: number;
 }
 
-/** The (1 - v) quantile of the generalized Pareto law, rounded up; 0 < v <= 1. */
+/** Returns the (1 - v) quantile of the generalised Pareto distribution, rounded up; 0 < v <= 1. */
 function paretoAt(law: ParetoLaw, v: number): number {
   return Math.ceil((law.sigma * (v ** -law.k - 1)) / law.k);
 }
 
-/** Shares of the key ranges as whole numbers, the hottest first (law 1). */
+/** Returns the integer weights of the key ranges, hottest first (item 1 in the file header). */
 function rangeShares(): number[] {
   const { ranges, a, b, c, d } = MIXGRAPH_RANGE_LAW;
   const chance = (x: number) => a * Math.exp(b * x) + c * Math.exp(d * x);
@@ -62,9 +63,12 @@ function rangeShares(): number[] {
 
 /** Draws keys; all clients share the hot ones. Fewer than 30 records form a single range. */
 export class MixgraphKeys {
-  /** Number of keys per range; as in db_bench, the remainder after the last is never requested. */
+  /**
+   * The number of keys per range. As in db_bench, keys left over after the last range are never
+   * requested.
+   */
   readonly rangeSize: number;
-  /** Maps each unit of the shares to its range. */
+  /** A lookup table in which each range appears as many times as its weight. */
   private readonly rangeOf: Uint8Array;
   private readonly hash = new Int32Array(2);
 
@@ -89,7 +93,7 @@ export class MixgraphKeys {
     const range = this.rangeOf[random.nextBelow(this.rangeOf.length)]!;
     const { a, b } = MIXGRAPH_KEY_LAW;
     const u = random.nextBelow(size) / size;
-    // The number is at most 4e7, so its high half is 0.
+    // `scattered` is at most 4e7, so its high 32 bits are 0.
     const scattered = Math.ceil((u / a) ** (1 / b));
     hashNumber(0, scattered, this.hash);
     return range * size + moduloPair(this.hash[0]!, this.hash[1]!, size);

@@ -1,4 +1,5 @@
-// Counts how often generators draw each item, for `ringbench generate` and for tests of the laws.
+// Counts how often a generator draws each item, for `ringbench generate` and for tests of the
+// distributions.
 
 import { checkInteger, WorkloadError } from "../errors.ts";
 import { unknownName } from "../nearest.ts";
@@ -33,20 +34,27 @@ export interface DrawOptions {
   readonly distribution: string;
   /** Size of the range, 1 to 100,000,000 inclusive. */
   readonly items: number;
-  /** Number of draws, from 0. */
+  /** The number of draws, at least 0. */
   readonly count: number;
   /** Integer from 0 to 2^53 - 1. */
   readonly seed: number;
-  /** Exponent of zipfian, scrambled and latest, above 0; 0.99 by default, true Zipf from 1 on. */
+  /**
+   * The exponent for zipfian, scrambled and latest. Must be above 0; default 0.99. Values of 1 or
+   * more use the exact Zipf distribution.
+   */
   readonly theta?: number;
 }
 
 /**
- * Counts how often each item 0 .. items-1 was drawn. `zipfian`: item 0 is the hottest. `latest`:
- * items-1 is the hottest, 0 is never drawn. `hotspot`: 0.8 of the draws hit the first 0.2.
- * `exponential`: 95 % are below 6/7 of the items; one more cell counts draws beyond items-1.
+ * Counts how often each item 0 .. items-1 is drawn.
+ * - `zipfian`: item 0 is the hottest.
+ * - `latest`: item items-1 is the hottest, and item 0 is never drawn.
+ * - `hotspot`: 80 % of the draws hit the first 20 % of the items.
+ * - `exponential`: 95 % of the draws hit the first 6/7 of the items. An extra element at the end
+ *   counts the draws beyond items-1.
  *
- * Throws WORKLOAD_UNKNOWN for a distribution, WORKLOAD_VALUE for a number out of range.
+ * Throws WORKLOAD_UNKNOWN for an unknown distribution, and WORKLOAD_VALUE for a number out of
+ * range.
  */
 export function drawCounts(options: DrawOptions): number[] {
   const { distribution, items, count, seed } = options;
@@ -92,7 +100,7 @@ function bareGenerator(
   }
 }
 
-/** Uses YCSB's Zipfian law below theta 1, and the true Zipf law from 1 on. */
+/** Uses YCSB's Zipfian approximation if theta < 1, and the exact Zipf distribution otherwise. */
 function rankGenerator(
   random: Random,
   items: number,
@@ -109,5 +117,5 @@ function checkTheta(distribution: string, theta: number | undefined): number {
     throw new WorkloadError("WORKLOAD_VALUE", `theta has no effect with ${distribution}`);
   }
   if (theta > 0 && Number.isFinite(theta)) return theta;
-  throw new WorkloadError("WORKLOAD_VALUE", `theta must be above 0, not ${theta}`);
+  throw new WorkloadError("WORKLOAD_VALUE", `theta must be greater than 0, got ${theta}`);
 }

@@ -1,4 +1,4 @@
-// YCSB's generators of integers; the Zipfian ones are in zipfian.ts.
+// YCSB's integer generators. The Zipfian generators are in zipfian.ts.
 
 import { WorkloadError } from "../errors.ts";
 import { quoted } from "../nearest.ts";
@@ -33,7 +33,7 @@ export class Uniform implements IntegerGenerator {
   }
 }
 
-/** Returns the integers of a range in order, and starts over. */
+/** Returns the integers of a range in order, wrapping around at the end. */
 export class Sequential implements IntegerGenerator {
   private readonly min: number;
   private readonly items: number;
@@ -78,7 +78,7 @@ export class Discrete implements IntegerGenerator {
     if (last === 0) return this.values[0]!;
     const draw = this.random.nextDouble();
     let i = 0;
-    // The last value takes draws that rounding left above the sum.
+    // If rounding leaves the cumulative sum below 1, draws above it go to the last value.
     while (i < last && draw >= this.ends[i]!) i++;
     return this.values[i]!;
   }
@@ -101,7 +101,7 @@ export class Exponential implements IntegerGenerator {
     this.mean = -range / Math.log(1 - percentile / 100);
   }
 
-  /** An integer from 0; Infinity once in 2^53 draws. */
+  /** Returns a non-negative integer, or Infinity with probability 2^-53. */
   next(): number {
     return Math.floor(-Math.log(this.random.nextDouble()) * this.mean);
   }
@@ -120,7 +120,8 @@ export class Hotspot implements IntegerGenerator {
     this.min = options.min;
     this.hotItems = Math.floor(options.items * options.dataFraction);
     this.coldItems = options.items - this.hotItems;
-    // When one of the sets is empty, YCSB divides by zero; here all draws hit the other.
+    // If the hot or the cold set is empty, YCSB divides by zero. Here, all draws go to the
+    // non-empty set.
     if (this.hotItems === 0) this.operationFraction = 0;
     else if (this.coldItems === 0) this.operationFraction = 1;
     else this.operationFraction = options.operationFraction;
@@ -138,22 +139,23 @@ interface HotspotOptions {
   readonly min: number;
   /** Size of the range, at least 1. */
   readonly items: number;
-  /** Share of hot items, 0 to 1, rounded down to whole items. */
+  /** The fraction of items that are hot, 0 to 1. The resulting item count is rounded down. */
   readonly dataFraction: number;
-  /** Share of draws that hit hot items, 0 to 1. */
+  /** The fraction of draws that hit hot items, 0 to 1. */
   readonly operationFraction: number;
 }
 
 /**
- * YCSB's skewed-latest generator: counts a rank back from the newest acknowledged key.
+ * YCSB's skewed-latest generator: draws a rank and subtracts it from the newest acknowledged key.
  *
- * The rank is one of `newest` items, not `newest` + 1: key 0 is drawn only if it is alone.
+ * The rank is drawn from `newest` items, not `newest` + 1, so key 0 is drawn only if it is the only
+ * key.
  */
 export class Latest implements IntegerGenerator {
   private readonly basis: { readonly lastValue: number };
   private readonly ranks: RankGenerator;
 
-  /** @param basis `lastValue` is the newest key, from 0. */
+  /** @param basis its `lastValue` is the newest key number, at least 0 */
   constructor(basis: { readonly lastValue: number }, ranks: RankGenerator) {
     this.basis = basis;
     this.ranks = ranks;
@@ -168,10 +170,10 @@ export class Latest implements IntegerGenerator {
 /**
  * YCSB's histogram generator for field lengths, whose values are multiples of a block size.
  *
- * The text has a line `BlockSize<TAB>n`, then lines `bucket<TAB>count` for the buckets 0, 1, 2, ...
- * Two quirks of YCSB are kept so that its files mean the same: a draw is an integer below the sum
- * of the counts, of which bucket 0 takes one more than its count and the last bucket one less; and
- * the last bucket gives the value of the one before it.
+ * The file has a line `BlockSize<TAB>n`, followed by lines `bucket<TAB>count` for the buckets 0, 1,
+ * 2, ... Two quirks of YCSB are kept, so that its files give the same distribution. First, bucket 0
+ * is drawn as if its count were one higher, and the last bucket as if its count were one lower.
+ * Second, the last bucket yields the same value as the bucket before it.
  */
 export class HistogramGenerator implements IntegerGenerator {
   /** Largest value that can be drawn. */
@@ -207,29 +209,32 @@ export interface HistogramTable {
   readonly counts: readonly number[];
 }
 
-/** Parses a histogram file; throws WORKLOAD_PROPERTY_VALUE with the line. */
+/**
+ * Parses a histogram file. Throws WORKLOAD_PROPERTY_VALUE, with the line number, if it is
+ * malformed.
+ */
 export function parseHistogram(text: string): HistogramTable {
   const lines = text.trimEnd().split(/[ \t]*(?:\r\n|\r|\n)/);
   const head = lines[0]?.split("\t") ?? [];
-  if (head[0] !== "BlockSize") throw malformed(1, "it must be BlockSize, a tab and a number");
+  if (head[0] !== "BlockSize") throw malformed(1, "expected BlockSize, a tab and a number");
   const blockSize = integer(head[1], 1, 1);
   const counts: number[] = [];
   for (let i = 1; i < lines.length; i++) {
     const [bucket, count] = lines[i]!.split("\t");
     if (integer(bucket, i + 1, 0) !== counts.length) {
-      throw malformed(i + 1, `it must be about bucket ${counts.length}`);
+      throw malformed(i + 1, `expected bucket ${counts.length}`);
     }
     counts.push(integer(count, i + 1, 0));
   }
   const sum = counts.reduce((total, count) => total + count, 0);
-  if (sum < 1) throw malformed(lines.length, "the counts add up to nothing");
+  if (sum < 1) throw malformed(lines.length, "at least one count must be greater than 0");
   return { blockSize, counts };
 }
 
 function integer(text: string | undefined, line: number, min: number): number {
   const value = /^\d{1,15}$/.test(text ?? "") ? Number(text) : Number.NaN;
   if (!(value >= min)) {
-    throw malformed(line, `${quoted(text ?? "")} is no whole number from ${min}`);
+    throw malformed(line, `expected an integer of at least ${min}, got ${quoted(text ?? "")}`);
   }
   return value;
 }

@@ -17,8 +17,8 @@ const DIVISOR_MAX_TWO_STEPS = 2 ** 37;
  * significant octet first, xor, then multiply by 0x100000001B3 modulo 2^64.
  *
  * A 64-bit hash is two 32-bit halves here. The prime is 2^40 + 0x1B3, so one multiplication is
- *   (high, low) * prime = (high * 0x1B3 + carry(low * 0x1B3) + (low << 8), low * 0x1B3),
- * with the carry computed from 16-bit pieces. No step leaves 32-bit integers.
+ *   (high, low) * prime = (high * 0x1B3 + carry(low * 0x1B3) + (low << 8), low * 0x1B3), with the
+ *   carry computed from 16-bit pieces. All steps use 32-bit integer arithmetic.
  *
  * Stores |FNV-1a-64(number)| in `pair`: `pair[0]` is the high half, `pair[1]` the low half, both
  * signed 32-bit integers. As with Java's Math.abs, -2^63 stays negative.
@@ -30,8 +30,8 @@ export function hashNumber(numberHigh: number, numberLow: number, pair: Int32Arr
   let high = OFFSET_HIGH;
   let low = OFFSET_LOW;
   let octets = numberLow;
-  // The carries are computed beside the products instead of before them, which shortens the
-  // dependency chain of the loop.
+  // The carries are computed in parallel with the products instead of before them, which shortens
+  // the loop's dependency chain.
   for (let i = 0; i < 4; i++) {
     low ^= octets & 0xff;
     octets >>>= 8;
@@ -55,7 +55,7 @@ export function hashNumber(numberHigh: number, numberLow: number, pair: Int32Arr
   pair[1] = low;
 }
 
-/** The high half of an integer from 0 to 2^53 - 1; `| 0` gives the low half. */
+/** Returns the high 32 bits of an integer from 0 to 2^53 - 1; `| 0` gives the low 32 bits. */
 export function highHalf(number: number): number {
   return number < TWO_POW_32 ? 0 : Math.floor(number / TWO_POW_32) | 0;
 }
@@ -101,8 +101,8 @@ const ROUND_KEYS = [0x9e3779b9 | 0, 0x7f4a7c15, 0x85ebca6b | 0, 0x2c1b3c6d] as c
  *  1. A Feistel network of `ROUNDS` rounds permutes the integers of 2b bits, the smallest even
  *     number of bits that n needs: (left, right) becomes (right, left xor f(right)) in each round.
  *  2. A result of n or more is permuted again until it is below n (cycle walking; Black and
- *     Rogaway, "Ciphers with arbitrary finite domains", CT-RSA 2002). This applies to at most three
- *     in four.
+ *     Rogaway, "Ciphers with arbitrary finite domains", CT-RSA 2002). This happens for at most
+ *     three in four inputs.
  */
 export class Permutation {
   private readonly items: number;
@@ -112,7 +112,8 @@ export class Permutation {
 
   /** @param items 1 to 2^52. */
   constructor(items: number) {
-    if (!(items >= 1 && items <= 2 ** 52)) throw new RangeError(`items: ${items}`);
+    if (!(items >= 1 && items <= 2 ** 52))
+      throw new RangeError(`items must be from 1 to 2^52, got ${items}`);
     this.items = items;
     this.halfBits = Math.max(1, Math.ceil(Math.log2(items) / 2));
     this.halfSize = 2 ** this.halfBits;

@@ -1,4 +1,5 @@
-// Skewed generators: YCSB's approximation of the Zipf law, its scrambled form, and the exact law.
+// Skewed generators: YCSB's approximation of the Zipf distribution, its scrambled form, and the
+// exact Zipf distribution.
 
 import type { Random } from "../random.ts";
 import type { IntegerGenerator, RankGenerator } from "./generators.ts";
@@ -10,22 +11,25 @@ export const YCSB_THETA = 0.99;
 /** YCSB's precomputed zeta for its scrambled range, used for theta 0.99. */
 const SCRAMBLED_ZETA = 26.46902820178302;
 
-/** Size of the scrambled generator's inner range, less one since YCSB's range is inclusive. */
+/**
+ * The size of the scrambled generator's inner range minus one, because YCSB's range is inclusive.
+ */
 const SCRAMBLED_ITEMS = 10_000_000_000;
 
 /**
  * The constants of YCSB's Zipfian generator: the approximation of Gray et al., "Quickly generating
- * billion-record synthetic databases", SIGMOD 1994, with YCSB's way of growing. Ranks are 0-based.
- * Generators of several clients share one shape, and so its growth.
+ * billion-record synthetic databases", SIGMOD 1994, with YCSB's method for growing the range. Ranks
+ * are 0-based. Generators of several clients share one shape, so growing it affects all of them.
  *
  *  1. alpha = 1 / (1 - theta), zetan = zeta(count, theta), zeta2 = zeta(2, theta).
  *  2. eta = (1 - (2 / items)^(1 - theta)) / (1 - zeta2 / zetan). `items` is the initial count: when
- *     the range grows, zetan takes on the new terms, but `items` stays.
+ *     the range grows, the new terms are added to zetan, but `items` does not change.
  *  3. u is uniform over [0, 1). u * zetan < 1 gives rank 0; < 1 + 0.5^theta gives rank 1; else the
  *     rank is floor(count * (eta * u - eta + 1)^alpha).
  *
- * This is not the Zipf law: rank 2 is drawn 17 % too often (n = 1000, theta = 0.99). It is kept
- * because all published YCSB figures used it. The exact law is in `TrueZipf`.
+ * This is not the exact Zipf distribution: rank 2 is drawn 17 % too often (n = 1000, theta = 0.99).
+ * It is kept because all published YCSB results used it. `TrueZipf` implements the exact
+ * distribution.
  */
 export class ZipfianShape {
   readonly theta: number;
@@ -39,13 +43,13 @@ export class ZipfianShape {
   private readonly zeta2: number;
 
   /**
-   * @param items size of the range, an integer from 0; for 0 and 1 every draw is rank 0.
+   * @param items size of the range, a non-negative integer; for 0 and 1 every draw is rank 0.
    * @param theta exponent, 0 <= theta < 1.
    * @param zetan zeta(items, theta), if already known.
    */
   constructor(items: number, theta: number, zetan: number = zeta(items, theta)) {
     if (!(theta >= 0 && theta < 1)) {
-      throw new RangeError(`theta must be from 0 to below 1, not ${theta}`);
+      throw new RangeError(`theta must be at least 0 and less than 1, got ${theta}`);
     }
     this.theta = theta;
     this.items = items;
@@ -71,13 +75,14 @@ export class ZipfianShape {
     this.eta = this.etaOf(this.zetan);
   }
 
-  /** The rank at the quantile u of all draws, 0 <= u < 1 (step 3). */
+  /** Returns the rank at quantile u, 0 <= u < 1 (step 3 in the class comment). */
   rankAt(u: number, count: number): number {
     const weight = u * this.zetan;
     if (weight < 1) return 0;
     if (weight < this.headWeight) return count > 1 ? 1 : 0;
     const rank = Math.floor(count * (this.eta * u - this.eta + 1) ** this.alpha);
-    // Rounding can reach `count`, and so can eta if the range began with fewer than three items.
+    // The rank can reach `count` through rounding, or through eta if the range began with fewer
+    // than three items.
     return rank < count ? rank : count - 1;
   }
 
@@ -112,8 +117,9 @@ export class Zipfian implements IntegerGenerator, RankGenerator {
 /**
  * YCSB's scrambled Zipfian generator: a Zipfian rank over 10^10 items, hashed onto the range.
  *
- * The hottest item gets 1 / 26.47 = 3.8 % of the draws (theta = 0.99) and its share of the tail,
- * for any number of items. That is much flatter than Zipf, but is YCSB's "zipfian".
+ * The hottest item gets 1 / 26.47 = 3.8 % of the draws (theta = 0.99) plus its share of the tail,
+ * for any number of items. This is much flatter than a Zipf distribution, but it is what YCSB calls
+ * "zipfian".
  */
 export class Scrambled implements IntegerGenerator {
   private readonly ranks: IntegerGenerator;
@@ -121,7 +127,10 @@ export class Scrambled implements IntegerGenerator {
   private readonly items: number;
   private readonly pair = new Int32Array(2);
 
-  /** Draws min + (|fnv(rank)| mod items); ranks follow the true Zipf law from theta 1 on. */
+  /**
+   * Draws min + (|fnv(rank)| mod items). If theta >= 1, the ranks follow the exact Zipf
+   * distribution.
+   */
   constructor(random: Random, min: number, items: number, theta: number) {
     this.ranks =
       theta < 1
@@ -139,9 +148,10 @@ export class Scrambled implements IntegerGenerator {
 }
 
 /**
- * The exact Zipf law P(k) ~ (k + 1)^-theta over k = 0 .. n-1, for any exponent above 0, in constant
- * time and space: rejection-inversion after W. Hoermann and G. Derflinger, "Rejection-inversion to
- * generate variates from monotone discrete distributions", ACM TOMACS 6(3), 1996.
+ * The exact Zipf distribution P(k) ~ (k + 1)^-theta over k = 0 .. n-1, for any exponent above 0, in
+ * constant time and space: rejection-inversion, from W. Hoermann and G. Derflinger,
+ * "Rejection-inversion to generate variates from monotone discrete distributions", ACM TOMACS 6(3),
+ * 1996.
  *
  *  1. h(x) = x^-theta; H(x) is its integral from 1 to x, in a form that stays exact around theta =
  *     1: H(x) = log x * g((1 - theta) log x), with g(t) = (e^t - 1) / t.
@@ -164,7 +174,7 @@ export class TrueZipf implements IntegerGenerator, RankGenerator {
   /** Draws min + rank, 0 <= rank < items; items is 1 to 2^53 - 1, theta above 0. */
   constructor(random: Random, items: number, theta: number, min = 0) {
     if (!(theta > 0 && Number.isFinite(theta))) {
-      throw new RangeError(`theta must be above 0, not ${theta}`);
+      throw new RangeError(`theta must be greater than 0, got ${theta}`);
     }
     this.random = random;
     this.theta = theta;
@@ -210,7 +220,7 @@ export class TrueZipf implements IntegerGenerator, RankGenerator {
 
 /**
  * The generalised harmonic number zeta(n, theta) = sum over i = 1..n of i^-theta, for an integer n
- * from 0 and 0 <= theta < 1.
+ * >= 0 and 0 <= theta < 1.
  *
  *  1. Up to `DIRECT_TERMS` terms are added one by one, as YCSB does.
  *  2. The rest of a longer sum comes from the Euler-Maclaurin formula: integral, half of both end

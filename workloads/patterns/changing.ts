@@ -6,13 +6,13 @@ import { OperationKind } from "../workload.ts";
 import type { Pattern, PatternKind } from "./pattern-workload.ts";
 
 /**
- * Diurnal: reads by day, writes by night. Only the mix changes over the run; the rate of operations
- * is set by the load. It shows whether a store tuned for one of the two handles the other, and how
- * much the writes of the night leave to be compacted in the morning.
+ * Diurnal: reads by day, writes by night. Only the operation mix changes during the run; the rate
+ * is set by the load model. It shows whether a store tuned for one of the two handles the other,
+ * and how large a compaction backlog the night's writes leave for the morning.
  *
- *  1. At the fraction t of a day, 0 at midnight, the share of writes is day + (night - day) (1 +
+ *  1. At the fraction t of a day, 0 at midnight, the write fraction is day + (night - day) (1 +
  *     cos(2 pi t)) / 2.
- *  2. Keys follow YCSB's Zipfian law, theta 0.99, and the popular ones stay the same.
+ *  2. Keys follow YCSB's Zipfian distribution with theta 0.99, and the popular keys do not change.
  *
  * Sources: the daily curve of the social graph's store in Cao, Dong, Vemuri and Du,
  * "Characterizing, Modeling, and Benchmarking RocksDB Key-Value Workloads at Facebook", FAST 2020;
@@ -21,9 +21,9 @@ import type { Pattern, PatternKind } from "./pattern-workload.ts";
  */
 export const DIURNAL: PatternKind = {
   name: "diurnal",
-  description: "two days in a run: 5 % writes at noon, half writes at midnight",
+  description: "two day-night cycles per run: 5 % writes at noon, 50 % at midnight",
   properties: {
-    /** Share of writes at noon, and at midnight. */
+    /** The fraction of writes at noon (`daywrites`) and at midnight (`nightwrites`). */
     daywrites: numberProperty("0.05", 0, 1),
     nightwrites: numberProperty("0.5", 0, 1),
     /** Number of days in a run. */
@@ -61,24 +61,28 @@ const SHIFTS = 10;
  * keys that were not hot before. It shows the cost of a shift for a cache or a balancer, and how
  * fast it recovers.
  *
- *  1. The hot set of shift s = 0, 1, ... is the h key numbers from s h on, modulo the records.
+ *  1. The hot set of shift s = 0, 1, ... is the h key numbers starting at s * h, modulo the record
+ *     count.
  *  2. `hotproportion` of the operations are uniform over the hot set, the others over the rest.
  *
  * Source: the shifting hot spot of Qiu et al., "HotRAP: Hot Record Retention and Promotion for
  * LSM-trees with Tiered Storage", arXiv 2402.02070, where 95 % of the operations hit 5 % of the
- * records. Theirs moves once per stage; here the length of a stage is a property.
+ * records. Their hot spot moves once per stage; here the length of a stage is configurable.
  */
 export const HOTSPOT_SHIFT: PatternKind = {
   name: "hotspot-shift",
-  description: "95 % of the operations on 5 % of the keys, which change ten times in a run",
+  description: "95 % of operations hit 5 % of the keys; the hot set moves ten times per run",
   properties: {
-    /** Share of writes among all operations. */
+    /** The fraction of operations that are writes. */
     writeproportion: numberProperty("0.05", 0, 1),
-    /** Share of records that are hot. */
+    /** The fraction of records that are hot. */
     hotfraction: numberProperty("0.05", 0, 1),
-    /** Share of operations on hot records. */
+    /** The fraction of operations that hit hot records. */
     hotproportion: numberProperty("0.95", 0, 1),
-    /** Operations over all clients between two shifts; the default is a tenth of the run. */
+    /**
+     * The number of operations between shifts, summed over all clients. Default: a tenth of the
+     * run.
+     */
     shiftoperations: integerProperty(undefined, 1),
   },
   make(properties, { records, operations }): Pattern {
@@ -114,25 +118,26 @@ const FALL_START = 0.55;
 const FALL = 0.2;
 
 /**
- * Flash crowd: most operations suddenly hit one key, and later none do. As one key has one set of
- * replicas, it shows how much these can handle while others are idle, and whether requests for
- * other keys suffer.
+ * Flash crowd: most operations suddenly hit one key, and later that traffic disappears. A key has
+ * only one set of replicas, so this shows how much load those replicas can handle while other nodes
+ * are idle, and whether requests for other keys suffer.
  *
- *  1. All other operations follow YCSB's Zipfian law, theta 0.99. The key of the crowd is the least
- *     popular one.
- *  2. The crowd's share of the operations is 0 until a quarter of the run, rises linearly to its
- *     peak within 5 % of the run, stays there for 25 %, and falls linearly to 0 within 20 %.
+ *  1. All other operations follow YCSB's Zipfian distribution with theta 0.99. The crowd targets
+ *     the least popular key.
+ *  2. The crowd's fraction of the operations is 0 for the first quarter of the run, rises linearly
+ *     to its peak over 5 % of the run, stays there for 25 %, and falls linearly to 0 over 20 %.
  *
  * Source: the three phases (ramp-up, sustained traffic, ramp-down) of Ari, Hong, Miller, Brandt and
- * Long, "Managing flash crowds on the Internet", MASCOTS 2003. The lengths are ours.
+ * Long, "Managing flash crowds on the Internet", MASCOTS 2003. The phase lengths are our own
+ * choice.
  */
 export const FLASH_CROWD: PatternKind = {
   name: "flash-crowd",
   description: "one cold key gets 90 % of the operations for a quarter of the run",
   properties: {
-    /** Share of writes, both inside and outside the crowd. */
+    /** The fraction of writes, both inside and outside the crowd. */
     writeproportion: numberProperty("0.05", 0, 1),
-    /** The crowd's share of all operations at its peak. */
+    /** The crowd's fraction of all operations at its peak. */
     peakproportion: numberProperty("0.9", 0, 1),
   },
   make(properties, { records, operations }): Pattern {
@@ -159,24 +164,27 @@ export const FLASH_CROWD: PatternKind = {
   },
 };
 
-/** Size of the crowd relative to its peak at the fraction t of the run, 0 to 1. */
+/** Returns the size of the crowd relative to its peak, at the fraction t (0 to 1) of the run. */
 function crowdAt(t: number): number {
   const come = (t - START) / RISE;
   const gone = (t - FALL_START) / FALL;
   return Math.max(0, Math.min(1, come, 1 - gone));
 }
 
-/** Operations per round when only a time limit ends the run. */
+/** The period of the pattern, in operations, if the run has only a time limit. */
 const ENDLESS_ROUND = 1_000_000;
 
-/** Number of operations over all clients after which the changes start over. */
+/**
+ * Returns the period of the pattern: the number of operations, summed over all clients, after which
+ * it repeats.
+ */
 function roundOf(operations: number): number {
   return operations === 0 ? ENDLESS_ROUND : operations;
 }
 
 /**
- * Tells a client its position in the run, counted in operations, so that changes do not depend on
- * the speed of the store. It assumes that all clients take turns.
+ * Tracks a client's position in the run. The position is counted in operations, so that the pattern
+ * does not depend on the speed of the store. Assumes that the clients issue operations round-robin.
  */
 class Timeline {
   private readonly count: number;
@@ -187,7 +195,10 @@ class Timeline {
     this.position = index - count;
   }
 
-  /** Position of the next operation among those of all clients, from 0. */
+  /**
+   * Returns the 0-based position of the client's next operation among the operations of all
+   * clients.
+   */
   next(): number {
     this.position += this.count;
     return this.position;

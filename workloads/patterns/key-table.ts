@@ -1,11 +1,11 @@
-// The keys of a trace, stored once each.
+// Interns the keys of a trace, so that each distinct key is stored once.
 
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
 /**
- * Numbers different keys by first appearance. It replaces a JavaScript Map, whose limit of 2^24
- * entries is too low for traces.
+ * Numbers distinct keys in order of first appearance. It replaces a JavaScript Map, whose limit of
+ * 2^24 entries is too low for traces.
  *
  *  I1. The bytes of key n are in `bytes` from `starts[n]` to `starts[n + 1]`; `hashes[n]` is their
  *  hash.
@@ -45,7 +45,7 @@ export class KeyTable {
     return this.#count - 1;
   }
 
-  /** Copies the bytes of a key to the start of `target`, and returns their number. */
+  /** Copies the bytes of a key to the start of `target`, and returns the key's length. */
   copy(number: number, target: Uint8Array): number {
     const start = this.#starts[number]!;
     const length = this.#starts[number + 1]! - start;
@@ -75,7 +75,10 @@ export class KeyTable {
   }
 }
 
-/** FNV-1a with MurmurHash3's final mix: keys that differ only in digits would cluster. */
+/**
+ * FNV-1a followed by MurmurHash3's final mix, without which keys that differ only in digits would
+ * cluster.
+ */
 function hashOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = FNV_OFFSET;
   for (let i = start; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, FNV_PRIME);

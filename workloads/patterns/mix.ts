@@ -1,4 +1,4 @@
-// A mix of operations in shares that the user names, for `ringbench choose`.
+// A mix of operations in user-specified proportions, for `ringbench choose`.
 
 import { WorkloadError } from "../errors.ts";
 import { Discrete, type RankGenerator } from "../generators/generators.ts";
@@ -14,23 +14,25 @@ import type { Random } from "../random.ts";
 import { type Lane, numberInLane, type Operation, OperationKind } from "../workload.ts";
 import type { Chooser, Pattern, PatternKind, PatternSize } from "./pattern-workload.ts";
 
-/** Numbers of records that inserts may reach: more than any disk holds. */
+/** The upper bound for key numbers created by inserts: more records than any disk can hold. */
 const KEY_NUMBERS = 2 ** 40;
 
 /**
- * Mix: reads, updates, inserts, scans, deletes and read-modify-writes of one store.
+ * Mix: reads, updates, inserts, scans, deletes and read-modify-writes on one store.
  *
- *  1. The kind of an operation is drawn by the proportions, which may have any sum.
- *  2. Reads, updates and scans draw a record by its rank: `skew` is the exponent of the exact Zipf
- *     law, 0 gives all records the same share. With `latest` the newest record has the first rank.
- *  3. Inserts add a record, deletes remove the oldest one, so that nothing is read after it was
- *     deleted. With deletes, ranks belong to a ring of as many places as there were records at
- *     first: a new record takes the place, and the rank, of the one that went.
- *  4. Clients share the numbers of the newest and the oldest record, as in YCSB.
+ *  1. The operation kind is drawn according to the proportions, which need not sum to 1.
+ *  2. Reads, updates and scans choose a record by popularity rank. `skew` is the exponent of the
+ *     exact Zipf distribution, and 0 means uniform. With `latest`, the newest record is the most
+ *     popular.
+ *  3. An insert adds a record, and a delete removes the oldest one, so that no record is read after
+ *     it has been deleted. If there are deletes, ranks are attached to the slots of a ring, with
+ *     one slot per initial record: a new record inherits the slot, and thus the rank, of a deleted
+ *     one.
+ *  4. As in YCSB, all clients share the key numbers of the newest and the oldest record.
  */
 export const MIX: PatternKind = {
   name: "mix",
-  description: "reads, updates, inserts, scans and deletes in your proportions",
+  description: "reads, updates, inserts, scans and deletes in custom proportions",
   properties: {
     readproportion: numberProperty("0.5", 0),
     updateproportion: numberProperty("0.5", 0),
@@ -38,11 +40,11 @@ export const MIX: PatternKind = {
     scanproportion: numberProperty("0", 0),
     deleteproportion: numberProperty("0", 0),
     readmodifywriteproportion: numberProperty("0", 0),
-    /** Records that a scan reads. */
+    /** The number of records per scan. */
     scanlength: integerProperty("50", 1, INT_MAX),
     requestdistribution: choiceProperty("zipfian", "zipfian", "latest"),
     skew: numberProperty("0.99", 0, 10),
-    /** Records that were inserted and deleted since the load phase, by an earlier run. */
+    /** The numbers of records that earlier runs have inserted and deleted since the load phase. */
     inserted: integerProperty("0", 0, KEY_NUMBERS / 2),
     deleted: integerProperty("0", 0, KEY_NUMBERS / 2),
   },
@@ -66,9 +68,11 @@ class Mix implements Pattern {
   private readonly scanLength: number;
   private readonly isLatest: boolean;
   private readonly skew: number;
-  /** Number of places in the ring of step 3; 0 without deletes. */
+  /**
+   * The number of slots in the ring (item 3 in the comment on `MIX`); 0 if there are no deletes.
+   */
   private readonly places: number;
-  /** The records are `oldest` <= number < `next`. */
+  /** The live records are those with `oldest` <= key number < `next`. */
   private oldest: number;
   private next: number;
   private readonly lane: Lane;
@@ -81,7 +85,10 @@ class Mix implements Pattern {
     }));
     this.weights = all.filter(({ weight }) => weight > 0);
     if (this.weights.length === 0) {
-      throw new WorkloadError("WORKLOAD_VALUE", "mix: every proportion is 0");
+      throw new WorkloadError(
+        "WORKLOAD_VALUE",
+        "mix: at least one proportion must be greater than 0",
+      );
     }
     this.kinds = this.weights.map(({ value }) => value);
     this.scanLength = properties.number("scanlength");
@@ -93,11 +100,14 @@ class Mix implements Pattern {
     this.lane = lane;
     this.loaded = this.next;
     if (this.places > 0 && lane.count > 1) {
-      const cure = "leave deletes out, or give one load generator";
-      throw new WorkloadError("WORKLOAD_VALUE", `mix: generators would delete the same: ${cure}`);
+      const cure = "remove the deletes, or use a single load generator";
+      throw new WorkloadError(
+        "WORKLOAD_VALUE",
+        `mix: multiple load generators would delete the same records; ${cure}`,
+      );
     }
     if (this.oldest >= this.next) {
-      throw new WorkloadError("WORKLOAD_VALUE", "mix: all records are deleted");
+      throw new WorkloadError("WORKLOAD_VALUE", "mix: all records have been deleted");
     }
   }
 
@@ -107,7 +117,7 @@ class Mix implements Pattern {
     return {
       choose: (operation: Operation) => {
         let kind = kinds.next() as OperationKind;
-        // The last record stays, since the other operations need one.
+        // Never delete the last record, because the other operations need at least one.
         if (kind === OperationKind.delete && this.next - this.oldest === 1) {
           kind = OperationKind.update;
         }

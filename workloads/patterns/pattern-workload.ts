@@ -1,9 +1,10 @@
-// The workload behind all patterns. A pattern chooses the kind and the key number of each
-// operation; this file adds the bytes of keys and values, and the load phase.
+// The workload implementation shared by all patterns. A pattern chooses the kind and the key number
+// of each operation; this file adds the key and value bytes, and the load phase.
 //
-//  I1. The load phase inserts each record 0 <= r < recordCount once; clients take turns.
+//  I1. The load phase inserts each record 0 <= r < recordCount once. Records are assigned to
+//      clients round-robin.
 //  I2. A client's operations depend only on the seed, its index, the number of clients, and the
-//  number of data centres.
+//      number of data centres.
 
 import { compressiblePool, DEFAULT_COMPRESSION_RATIO, KeyBuffer, sizedViews } from "../buffers.ts";
 import { checkInteger } from "../errors.ts";
@@ -29,11 +30,14 @@ import { SIZE_COUNT, sizesOf } from "./size-law.ts";
 export interface Pattern {
   /** Kinds of operation that the pattern issues. */
   readonly kinds: readonly OperationKind[];
-  /** Whether keys are sorted by number in the store; otherwise they are scattered over it. */
+  /**
+   * Whether keys sort in the order of their key numbers. Otherwise they are scattered over the key
+   * space.
+   */
   readonly ordered: boolean;
   /**
-   * Size of the range that key numbers are scattered over, if inserts go beyond the records of the
-   * load phase.
+   * The size of the range over which key numbers are scattered, for patterns that insert more
+   * records than the load phase.
    */
   readonly keyNumbers?: number;
   /** Maps a record of the load phase to its key number; by default they are equal. */
@@ -46,11 +50,11 @@ export interface PatternKind {
   readonly name: string;
   /** One line for `--help` and reports. */
   readonly description: string;
-  /** Properties of the pattern, and common ones with another default. */
+  /** The pattern's own properties, and any common properties whose default it overrides. */
   readonly properties: PropertyTable<string>;
   /**
-   * Whether larger values reduce the numbers of records and operations, so that the requested
-   * number of bytes stays the same.
+   * Whether to scale down the record and operation counts when the pattern's values are larger than
+   * requested, so that the total number of bytes stays the same.
    */
   readonly sameBytes?: true;
   /** Creates the pattern; throws WORKLOAD_VALUE for an unsupported size. */
@@ -65,7 +69,7 @@ export interface PatternSize {
   readonly operations: number;
   /** Maximum number of logical clients, at least 1. */
   readonly clients: number;
-  /** Number of data centres, at least 1; client i sits in the (i mod `centres`)th. */
+  /** The number of data centres, at least 1. Client i is in data centre i mod `centres`. */
   readonly centres: number;
   readonly lane: Lane;
 }
@@ -87,7 +91,7 @@ export interface PatternWorkloadOptions {
   readonly clients: number;
   /** Number of data centres that the clients are spread over; the default is 1. */
   readonly centres?: number;
-  /** The default is the only load generator. */
+  /** This load generator's position among several. Default: it is the only one. */
   readonly lane?: Lane;
 }
 
@@ -95,18 +99,21 @@ const KEY_BYTES_MIN = 8;
 const KEY_BYTES_MAX = 65_534;
 const VALUE_BYTES_MAX = 2 ** 30;
 
-/** Limit for the bytes of a pool beyond its longest value, which leaves enough places to start. */
+/**
+ * The maximum number of pool bytes beyond the longest value. The spare bytes let values start at
+ * different offsets.
+ */
 const POOL_SPARE_BYTES = 4 * 1024 * 1024;
 
 const NOTHING = new Uint8Array(0);
 
 /**
- * The values made last, and what they were made from. A sweep runs many workloads of one seed in a
- * row, which share them.
+ * The most recently created values, with the settings that produced them (`made`). A sweep runs
+ * many workloads with the same seed in a row, and they share these values.
  */
 let latest: { readonly made: string; readonly values: readonly Uint8Array[] } | undefined;
 
-/** Properties of every pattern; sizes are laws (size-law.ts). */
+/** The properties common to all patterns. Sizes are given as distributions (size-law.ts). */
 const COMMON_PROPERTIES = {
   /** Size of values; the default is the `valueBytes` of the workload. */
   valuesize: textProperty(),
@@ -132,7 +139,7 @@ export class PatternWorkload implements Workload {
   private readonly keys: PatternKeysOptions;
   private readonly random: Random;
   private readonly makeValues: () => readonly Uint8Array[];
-  /** Created with the first client, since it takes about ten milliseconds. */
+  /** Created lazily with the first client, because that takes about ten milliseconds. */
   private values: readonly Uint8Array[] | undefined;
 
   /** Throws WORKLOAD_PROPERTY_UNKNOWN or _VALUE, and WORKLOAD_VALUE for numbers out of range. */
@@ -194,7 +201,8 @@ export class PatternWorkload implements Workload {
 
   /** Throws RangeError for more clients than `options.clients`. */
   runClient(index: number, count: number): WorkloadClient {
-    if (count > this.clients) throw new RangeError(`${count} clients, made for ${this.clients}`);
+    if (count > this.clients)
+      throw new RangeError(`this workload supports at most ${this.clients} clients, got ${count}`);
     const random = this.random.split("run").split(index);
     return this.client(this.pattern.chooser(random.split("choices"), index, count), random);
   }
@@ -259,7 +267,9 @@ function meanOf(sizes: Float64Array): number {
 }
 
 interface PatternKeysOptions {
-  /** Size of the range that key numbers are scattered over; undefined keeps keys sorted. */
+  /**
+   * The size of the range over which key numbers are scattered; if undefined, keys stay in order.
+   */
   readonly scattered: number | undefined;
   /** `SIZE_COUNT` sizes of keys in ascending order, each at least 8 bytes. */
   readonly sizes: Float64Array;
@@ -271,7 +281,7 @@ const TABLE_SHIFT = 32 - Math.log2(SIZE_COUNT);
 
 /**
  * Writes the keys of one client: a number, padded to a size from a distribution. Each key is valid
- * until the next one.
+ * until the next call.
  *
  *  I1. The bytes and the length of a key depend only on its number, not on the client or the time.
  *  I2. Different numbers have different keys: the first eight bytes differ.

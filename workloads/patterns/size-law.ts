@@ -2,17 +2,17 @@
 //
 //   1000                          always this many bytes
 //   uniform:MIN,MAX               sizes from MIN to MAX with equal probability
-//   zipfian:MIN,MAX               YCSB's Zipfian law, theta 0.99, MIN the most frequent
+//   zipfian:MIN,MAX               YCSB's Zipfian, theta 0.99; MIN is the most frequent
 //   lognormal:MEDIAN,SIGMA        the logarithm is normal, with this standard deviation
 //   pareto:SIGMA,K                generalized Pareto, location 0
 //   boundedpareto:ALPHA,MIN,MAX   density ~ x^(-ALPHA - 1) between MIN and MAX
-//   extreme:MU,SIGMA,K            generalized extreme values
+//   extreme:MU,SIGMA,K            generalized extreme value distribution
 //   histogram:BYTES=WEIGHT,...    these sizes, in proportion to their weights
 //
 // A distribution is stored as a table of its quantiles at (i + 0.5) / n, from which clients draw at
 // random. So all distributions cost the same, and extreme outliers of the tail are cut off.
 //
-// From Atikoglu, Xu, Frachtenberg, Jiang and Paleczny, "Workload Analysis of a Large-Scale
+// See Atikoglu, Xu, Frachtenberg, Jiang and Paleczny, "Workload Analysis of a Large-Scale
 // Key-Value Store", SIGMETRICS 2012, section 5, pool ETC: keys extreme:30.7984,8.20449,0.078688 and
 // values pareto:214.476,0.348238.
 
@@ -87,16 +87,16 @@ function parseLaw(property: string, text: string): Quantile {
     throw wrong(`${quoted(text)} is not of the form histogram:BYTES=WEIGHT,...`);
   }
   const names = [...Object.keys(LAWS), "histogram"];
-  if (!Object.hasOwn(LAWS, name)) throw wrong(unknownName("law of sizes", name, names));
+  if (!Object.hasOwn(LAWS, name)) throw wrong(unknownName("size distribution", name, names));
   const law = LAWS[name]!;
   const numbers = values.map(numberOf);
   const fits = numbers.length === law.parameters.length && numbers.every((each) => each >= 0);
   const quantile = fits ? law.make(...numbers) : undefined;
   if (quantile !== undefined) return quantile;
-  throw wrong(`${quoted(text)} does not fit ${name}:${law.parameters.join(",")}`);
+  throw wrong(`${quoted(text)} is not valid for ${name}:${law.parameters.join(",")}`);
 }
 
-/** Parses a number from 0; returns NaN for anything else. */
+/** Parses a non-negative number; returns NaN for anything else. */
 function numberOf(text: string): number {
   return /^(\d+\.?\d*|\.\d+)$/.test(text.trim()) ? Number(text) : Number.NaN;
 }

@@ -1,4 +1,4 @@
-// Patterns that stay the same during a run, each of which shows one weakness of stores.
+// Patterns that do not change during a run. Each exposes a specific weakness of stores.
 
 import { WorkloadError } from "../errors.ts";
 import {
@@ -13,30 +13,32 @@ import { type Operation, OperationKind } from "../workload.ts";
 import type { Chooser, Pattern, PatternKind, PatternSize } from "./pattern-workload.ts";
 
 /**
- * Write-read: every client reads back its own recent writes, on keys that nobody else writes. A
+ * Write-read: every client reads back its own recent writes, on keys that no other client writes. A
  * read that misses the client's last write of that key is certainly stale, so this workload
  * measures staleness.
  *
  *  1. Client i of n owns the key numbers i, i + n, i + 2 n, ... and writes them cyclically.
  *  2. The next operation is a write with the probability `writeproportion`, else a read.
- *  3. A read is of the key written b writes before the last one, with b drawn from the geometric
- *     law P(b) = (1 - q) q^b, q = m / (1 + m), whose mean is m. It goes back at most to the first
- *     write, and at most one round; the same law holds within this limit.
- *  4. With several data centres, one client of each forms a group, and a read is of the keys of a
- *     random client in its group: writes of one centre are read in all.
+ *  3. A read targets the key written b writes before the last one, with b drawn from the geometric
+ *     distribution P(b) = (1 - q) q^b, q = m / (1 + m), whose mean is m. b is limited by the
+ *     client's first write and by one cycle through its keys, and follows the same distribution
+ *     within that limit.
+ *  4. With several data centres, clients form groups of one client per data centre. A read targets
+ *     the keys of a random client in the group, so each data centre's writes are read in all data
+ *     centres.
  *
  * Source: the experiment of Bailis, Venkataraman, Franklin, Hellerstein and Stoica,
  * "Probabilistically Bounded Staleness for Practical Partial Quorums", PVLDB 5(8), 2012, section 5,
  * where one key is written repeatedly while it is read. Here there are many keys, so that the time
- * between a write and its read, their t, varies within a run.
+ * between a write and its read (t in the paper) varies within a run.
  */
 export const WRITE_READ: PatternKind = {
   name: "write-read",
-  description: "half writes, half reads of recent writes of the same client: shows staleness",
+  description: "50 % writes, 50 % reads of the client's own recent writes; measures staleness",
   properties: {
-    /** Share of writes among all operations. */
+    /** The fraction of operations that are writes. */
     writeproportion: numberProperty("0.5", 0, 1),
-    /** Mean number of later writes of the client before a write is read back. */
+    /** The mean number of further writes by the client between a write and a read of it. */
     writesback: numberProperty("1", 0, 1e9),
   },
   make: (properties, size) => new WriteRead(properties, size),
@@ -54,7 +56,8 @@ class WriteRead implements Pattern {
 
   constructor(properties: PropertyReader<string>, { records, clients, centres }: PatternSize) {
     if (clients > records) {
-      const message = `write-read: ${clients} clients need as many records, not ${records}`;
+      const message =
+        `write-read: ${clients} clients require at least ` + `${clients} records, got ${records}`;
       throw new WorkloadError("WORKLOAD_VALUE", message);
     }
     this.records = records;
@@ -85,7 +88,7 @@ class WriteRead implements Pattern {
         const owned = ownedBy(writer);
         const last = written[writer]!;
         const back = Math.floor(Math.log(1 - random.nextDouble()) / logQ);
-        // The remainder of a geometric draw has the same law over fewer values.
+        // A geometric draw modulo n follows the same distribution, truncated to n values.
         const turn = last - 1 - (back % Math.min(last, owned));
         operation.keyNumber = writer + (turn % owned) * count;
       },
@@ -95,22 +98,25 @@ class WriteRead implements Pattern {
 
 /**
  * Queue: messages are inserted at the tail and deleted from the head, and a consumer finds the
- * first ones with a scan that begins behind the current head. In a store with tombstones, the scan
- * has to skip those of all deleted messages.
+ * first messages with a scan that starts before the current head. In a store with tombstones, the
+ * scan has to skip the tombstones of the deleted messages.
  *
  *  1. Messages are numbered in the order of their keys. Client i of n handles the numbers i, i + n,
- *     ...: the parts of the clients advance at the same pace and together form one queue.
+ *     ...: the clients' sub-queues advance at the same pace and together form one queue.
  *  2. `peekproportion` of the operations are scans of `peeklength` messages, which begin
- *     `peekbehind` numbers before the client's first message. Half of the others insert the
- *     client's next message, and half delete its first one. An empty queue gets a message.
+ *     `peekbehind` numbers before the client's first message. Half of the remaining operations
+ *     insert the client's next message, and half delete its first one. If the queue is empty, an
+ *     insert replaces the delete.
  *
  * Source: Yeschenko, "Cassandra anti-patterns: Queues and queue-like datasets", DataStax, 2013.
  */
 export const QUEUE: PatternKind = {
   name: "queue",
-  description: "inserts at the end, deletes at the front, scans across deleted records",
+  description: "inserts at the tail, deletes at the head, scans across deleted records",
   properties: {
-    /** Share of scans among all operations; 0 admits stores without scans. */
+    /**
+     * The fraction of operations that are scans. Set it to 0 for stores that do not support scans.
+     */
     peekproportion: numberProperty("0.2", 0, 1),
     peeklength: integerProperty("10", 1, INT_MAX),
     peekbehind: integerProperty("100", 0, INT_MAX),
@@ -153,14 +159,14 @@ const SERIES_STEP = 2 ** 32;
 
 /**
  * Time series: points are appended to many series in turn, and queries read ranges, mostly the
- * latest. A key consists of series and time, so a range is one scan, and writes go to as many
- * places as there are series. It shows the cost of many append positions, and the benefit of sorted
- * keys.
+ * latest. A key consists of series and time, so a range is one scan, and writes go to one position
+ * in the key space per series. It shows the cost of many append positions, and the benefit of
+ * sorted keys.
  *
- *  1. The key number of point t of series s is s 2^32 + t. The load phase appends to every series
+ *  1. The key number of point t of series s is s * 2^32 + t. The load phase appends to every series
  *     in turn. Client i of n appends to the series i, i + n, ..., in turn, and queries them.
- *  2. A query reads 1 to `pointsmax` points, uniform. `recentproportion` of the queries end at the
- *     last point of the series; the others begin at a random earlier point.
+ *  2. A query reads 1 to `pointsmax` points, drawn uniformly. `recentproportion` of the queries end
+ *     at the last point of the series; the others begin at a random earlier point.
  *
  * Source: Pelkonen et al., "Gorilla: A Fast, Scalable, In-Memory Time Series Database", PVLDB
  * 8(12), 2015, section 2: many more writes than reads, and 85 % of the queries for data of the last
@@ -168,11 +174,10 @@ const SERIES_STEP = 2 ** 32;
  */
 export const TIME_SERIES: PatternKind = {
   name: "time-series",
-  description:
-    "points appended to a hundred series, and scans of the latest; keys contain the time",
+  description: "appends to 100 series, and scans of the latest points; keys contain the time",
   properties: {
     series: integerProperty("100", 1, 2 ** 20),
-    /** Share of operations that append a point. */
+    /** The fraction of operations that append a point. */
     insertproportion: numberProperty("0.9", 0, 1),
     recentproportion: numberProperty("0.85", 0, 1),
     pointsmax: integerProperty("100", 1, 1_000_000),
@@ -196,7 +201,8 @@ class TimeSeries implements Pattern {
     this.recentProportion = properties.number("recentproportion");
     this.pointsMax = properties.number("pointsmax");
     if (clients <= this.series) return;
-    const message = `time-series: ${clients} clients need as many series, not ${this.series}`;
+    const message =
+      `time-series: ${clients} clients require at least ` + `${clients} series, got ${this.series}`;
     throw new WorkloadError("WORKLOAD_VALUE", message);
   }
 
@@ -207,7 +213,10 @@ class TimeSeries implements Pattern {
   chooser(random: Random, index: number, count: number): Chooser {
     const fed = Math.ceil((this.series - index) / count);
     let appended = 0;
-    /** Number of points in the client's series `place`, including those of the load phase. */
+    /**
+     * Returns the number of points in the client's series with this local index, including those
+     * from the load phase.
+     */
     const pointsOf = (place: number) => {
       const loaded = Math.ceil((this.records - (index + place * count)) / this.series);
       return Math.max(0, loaded) + Math.ceil((appended - place) / fed);
@@ -244,16 +253,17 @@ const MIB = 1024 * 1024;
  * The numbers of bytes loaded and requested equal those of other workloads in the comparison, so
  * there are about a thousand times fewer records and operations.
  *
- * Source of the law: file sizes on the web have a tail of x^-alpha with alpha near 1.1; Crovella
- * and Bestavros, "Self-Similarity in World Wide Web Traffic: Evidence and Possible Causes",
- * IEEE/ACM Transactions on Networking 5(6), 1997. Here it is cut at both ends.
+ * Source of the size distribution: file sizes on the web have a tail of x^-alpha with alpha near
+ * 1.1; Crovella and Bestavros, "Self-Similarity in World Wide Web Traffic: Evidence and Possible
+ * Causes", IEEE/ACM Transactions on Networking 5(6), 1997. Here the distribution is truncated at
+ * both ends.
  */
 export const LARGE_VALUES: PatternKind = {
   name: "large-values",
-  description: "half reads, half writes of values of 1 to 16 MiB, as many bytes as in the others",
+  description: "50 % reads, 50 % writes of 1 to 16 MiB values; same total bytes as other patterns",
   properties: {
     valuesize: textProperty(`boundedpareto:1.1,${MIB},${16 * MIB}`),
-    /** Share of writes among all operations. */
+    /** The fraction of operations that are writes. */
     writeproportion: numberProperty("0.5", 0, 1),
   },
   sameBytes: true,

@@ -1,4 +1,4 @@
-// Replays a trace: reads recorded operations from a table, and issues them in the same order.
+// Replays a trace: reads recorded operations from a CSV file, and issues them in the same order.
 
 import { compressiblePool, DEFAULT_COMPRESSION_RATIO, sizedViews } from "../buffers.ts";
 import { type CsvTable, readCsv } from "../csv.ts";
@@ -10,8 +10,9 @@ import { type Operation, OperationKind, type Workload, type WorkloadClient } fro
 import { KeyTable, longer } from "./key-table.ts";
 
 /**
- * Among them are the operations of memcached, which Twitter's traces have (gets, replace, cas), and
- * those of Meta's traces, whose leases CacheLib's own KVReplayGenerator replays as plain ones.
+ * Maps operation names to kinds. It includes the memcached operations in Twitter's traces (gets,
+ * replace, cas), and the lease operations in Meta's traces, which CacheLib's own KVReplayGenerator
+ * also replays as plain gets and sets.
  */
 const KINDS: ReadonlyMap<string, OperationKind> = new Map([
   ["get", OperationKind.read],
@@ -32,7 +33,10 @@ const KINDS: ReadonlyMap<string, OperationKind> = new Map([
   ["scan", OperationKind.scan],
 ]);
 
-/** Operations of memcached on a stored value, whose size afterwards no trace has. */
+/**
+ * memcached operations that modify a stored value. They cannot be replayed, because traces do not
+ * record the resulting size.
+ */
 const CHANGES: ReadonlySet<string> = new Set(["append", "prepend", "incr", "decr"]);
 
 /** The README of twitter/cache-trace describes these columns; its files have no header. */
@@ -82,18 +86,20 @@ const TABLE: CsvTable = {
   errorOf: malformed,
 };
 
-/** Limit for the operations of a trace, which are held in memory with their keys. */
+/**
+ * The maximum number of operations in a trace. All operations and their keys are held in memory.
+ */
 const TRACE_OPERATIONS_MAX = 20_000_000;
 const KEY_BYTES_MAX = 65_534;
 const VALUE_BYTES_MAX = 2 ** 30;
-/** Number of different sizes that a Map can hold. */
+/** The maximum number of distinct sizes, which is the capacity of a Map. */
 const SIZES_MAX = 2 ** 24;
 
 /** Index of the unknown size in `OperationTrace.sizes`. */
 const PLACE_UNKNOWN = 0;
 const UNKNOWN = -1;
 
-/** The maximum of a figure, and its line; 0 without any. */
+/** The largest size found so far, and the line on which it occurs; both are 0 if there is none. */
 interface Greatest {
   readonly bytes: number;
   readonly line: number;
@@ -101,7 +107,7 @@ interface Greatest {
 
 const NONE: Greatest = { bytes: 0, line: 0 };
 
-/** What the rows so far say about a key. Misses do not change it. */
+/** The state of a key according to the rows read so far. Misses do not change it. */
 const KeyState = { unused: 0, filled: 1, empty: 2, deleted: 3 } as const;
 
 /**
@@ -119,30 +125,34 @@ const KeyState = { unused: 0, filled: 1, empty: 2, deleted: 3 } as const;
  *  I2. A key is loaded, with its first known size, if the trace shows that it exists before it is
  *      written: by a hit, a scan from it, or a delete with a size.
  *  I3. A miss never finds a record. A cache evicts keys and a store does not, and a trace may be
- *      replayed again on the same store. So a miss of a key that is ever stored is redirected.
+ *      replayed again on the same store. So if a key is ever stored, a miss on it is redirected to
+ *      a "twin": a similar key that is never written.
  */
 export class OperationTrace {
-  /** Kind of each operation; below, the number of its key in `table`. */
+  /** The kind of each operation. `keys` holds the number of its key in `table`. */
   kinds = new Uint8Array(512);
   keys = new Uint32Array(512);
   /**
    * Number of records of a scan; for other operations, the index of the value's size in `sizes`.
    */
   amounts = new Uint32Array(512);
-  /** 1 for a miss that must ask for an absent twin of its key (I3), else 0. */
+  /** 1 for a miss that must read the absent twin of its key (I3), otherwise 0. */
   redirected = new Uint8Array(512);
-  /** All different sizes; the first is -1 for an unknown size. */
+  /** All distinct sizes. The first entry is -1, for an unknown size. */
   readonly sizes: number[] = [UNKNOWN];
   /** Index in `sizes` of the size that each key is loaded with, by key number. */
   readonly firstSizes: number[] = [];
-  /** Bytes of each key with its padding, by key number. */
+  /** The length of each key in bytes, including padding, by key number. */
   readonly keySizes: number[] = [];
-  /** The keys of I2; see also `keysToLoad`. */
+  /** The keys that exist before the trace starts (I2); see also `keysToLoad`. */
   readonly loaded: number[] = [];
   readonly table: KeyTable = new KeyTable();
   readonly ignoredColumns: readonly string[];
   missCount = 0;
-  /** Gets that found a key after its delete: the write in between is not in the trace. */
+  /**
+   * The number of gets that hit a key after it was deleted, which means that a write is missing
+   * from the trace.
+   */
   private hitsAfterDeleteCount = 0;
   largestValue: Greatest = NONE;
   longestKey: Greatest = NONE;
@@ -161,7 +171,8 @@ export class OperationTrace {
       if (end > TRACE_OPERATIONS_MAX) {
         throw malformed(
           line,
-          `a trace has at most ${TRACE_OPERATIONS_MAX} operations: cut it here`,
+          `the trace exceeds the limit of ${TRACE_OPERATIONS_MAX} ` +
+            "operations; truncate it before this line",
         );
       }
       const kind = kindOf(name!, line);
@@ -169,7 +180,8 @@ export class OperationTrace {
       const keyNumber = this.addKey(key!, parseKeySize(keySize!, line), line);
       while (operations < end) this.add(operations++, kind, keyNumber, amount, line);
     });
-    if (operations === 0) throw new WorkloadError("WORKLOAD_VALUE", "trace: it has no lines");
+    if (operations === 0)
+      throw new WorkloadError("WORKLOAD_VALUE", "trace: the file contains no operations");
     this.ignoredColumns = read!.ignoredColumns;
     this.kinds = this.kinds.slice(0, operations);
     this.keys = this.keys.slice(0, operations);
@@ -179,12 +191,12 @@ export class OperationTrace {
     });
   }
 
-  /** Says how the file was interpreted, where a reader might expect something else. */
+  /** Notes on how the file was interpreted, where that might surprise the user. */
   get notes(): string[] {
     const { ignoredColumns, missCount, hitsAfterDeleteCount: lostHits } = this;
     const lost =
-      "gets with a size are replayed as misses, since no write follows their key's delete";
-    const ignored = `these columns were ignored: ${ignoredColumns.join(", ")}`;
+      "gets with a size are replayed as misses if their key was deleted and not written again";
+    const ignored = `ignored columns: ${ignoredColumns.join(", ")}`;
     const misses = `gets of size 0 are replayed as misses (${missCount} of them)`;
     return [
       ...(ignoredColumns.length === 0 ? [] : [ignored]),
@@ -194,8 +206,9 @@ export class OperationTrace {
   }
 
   /**
-   * Returns the keys to load. Several clients drift apart, so that a get can overtake the write
-   * before it: for them, every key that the trace writes and then finds is loaded too.
+   * Returns the keys to load. Multiple clients drift apart, so a get can overtake the write before
+   * it. With multiple clients, every key that the trace writes and then reads is therefore loaded
+   * too.
    */
   keysToLoad(clients: number): readonly number[] {
     if (clients === 1) return this.loaded;
@@ -214,7 +227,7 @@ export class OperationTrace {
     return keys;
   }
 
-  /** Bytes of the first value of every key that is loaded or written. */
+  /** Returns the total size in bytes of the first value of every key that is loaded or written. */
   countValueBytes(unknownSizeBytes: number): number {
     const written = this.firstSizes.reduce(
       (sum, place) => sum + Math.max(0, this.sizes[place]!),
@@ -257,12 +270,15 @@ export class OperationTrace {
     if (isDelete) this.states[key] = KeyState.deleted;
   }
 
-  /** Returns the number of the key, which gets the largest size that any row gives it. */
+  /**
+   * Registers a key and returns its number. The key is padded to the largest size that any row
+   * specifies for it.
+   */
   private addKey(key: string, paddedBytes: number, line: number): number {
     const ownBytes = Buffer.byteLength(key);
     const bytes = ownBytes === 0 ? 0 : Math.max(ownBytes, paddedBytes);
     if (bytes === 0 || bytes > KEY_BYTES_MAX) {
-      throw malformed(line, `a key has 1 to ${KEY_BYTES_MAX} bytes, not ${bytes}`);
+      throw malformed(line, `a key must be 1 to ${KEY_BYTES_MAX} bytes long, got ${bytes}`);
     }
     const keyNumber = this.table.numberOf(key);
     if (keyNumber === this.states.length) {
@@ -279,7 +295,10 @@ export class OperationTrace {
     if (known !== undefined) return known;
     if (size > this.largestValue.bytes) this.largestValue = { bytes: size, line };
     if (this.places.size === SIZES_MAX) {
-      throw malformed(line, `a trace has at most ${SIZES_MAX} different sizes: cut it here`);
+      throw malformed(
+        line,
+        `the trace exceeds the limit of ${SIZES_MAX} distinct sizes; truncate it before this line`,
+      );
     }
     const place = this.sizes.push(size) - 1;
     this.places.set(size, place);
@@ -312,21 +331,21 @@ function refuseRedisMonitor(text: Uint8Array): void {
   if (!MONITOR_LINE.test(new TextDecoder().decode(text.subarray(0, MONITOR_SEARCH_BYTES)))) return;
   const cause = "this is the output of Redis MONITOR, which cannot be replayed";
   const fix = 'convert its GET, SET and DEL commands to CSV with the columns "operation,key,size"';
-  throw new WorkloadError("WORKLOAD_VALUE", `trace: ${cause}: ${fix}`);
+  throw new WorkloadError("WORKLOAD_VALUE", `trace: ${cause}; ${fix}`);
 }
 
 /** Returns 0 for an empty cell. */
 function parseKeySize(text: string, line: number): number {
   if (/^(\d+(\.0)?)?$/.test(text)) return Number(text);
-  throw malformed(line, `key_size ${quoted(text)} is not a number of bytes`);
+  throw malformed(line, `key_size must be a number of bytes, got ${quoted(text)}`);
 }
 
 function kindOf(name: string, line: number): OperationKind {
   const kind = KINDS.get(name.toLowerCase());
   if (kind !== undefined) return kind;
   if (CHANGES.has(name.toLowerCase())) {
-    const why = `${name} changes a value, and the size that it then has is missing`;
-    throw malformed(line, `${why}: write set with that size, or leave such rows out`);
+    const why = `cannot replay ${name}, because the size of the resulting value is unknown`;
+    throw malformed(line, `${why}; replace it with a set of that size, or remove such rows`);
   }
   throw malformed(line, unknownName("operation", name, [...KINDS.keys()]));
 }
@@ -334,19 +353,22 @@ function kindOf(name: string, line: number): OperationKind {
 function timesOf(text: string | undefined, line: number): number {
   if (text === undefined || text === "") return 1;
   if (/^[1-9]\d{0,14}(\.0)?$/.test(text)) return Number(text);
-  throw malformed(line, `op_count ${quoted(text)} is not a number of operations, from 1`);
+  throw malformed(line, `op_count must be a positive integer, got ${quoted(text)}`);
 }
 
 function amountOf(kind: OperationKind, text: string, line: number): number {
   const isScan = kind === OperationKind.scan;
   if (!isScan && !isWrite(kind) && text === "") return UNKNOWN;
-  // Traces give a delete size 0 because it carries no value, so that says nothing about the key.
+  // Traces record size 0 for a delete because it carries no value, so 0 does not show whether the
+  // key existed.
   if (kind === OperationKind.delete && /^0+(\.0)?$/.test(text)) return UNKNOWN;
   // Many programs treat a column with gaps as floating-point numbers and write 100.0.
   const amount = /^\d+(\.0)?$/.test(text) ? Number(text) : Number.NaN;
   if (amount >= (isScan ? 1 : 0) && amount <= VALUE_BYTES_MAX) return amount;
-  const what = isScan ? "number of records, from 1" : `size in bytes, 0 to ${VALUE_BYTES_MAX}`;
-  throw malformed(line, `${quoted(text)} is not a ${what}`);
+  const what = isScan
+    ? "a record count of at least 1"
+    : `a size in bytes from 0 to ${VALUE_BYTES_MAX}`;
+  throw malformed(line, `expected ${what}, got ${quoted(text)}`);
 }
 
 function malformed(line: number, what: string): WorkloadError {
@@ -358,14 +380,17 @@ export const TRACE = {
   description: "recorded operations from a file",
 } as const;
 
-/** Minimum number of prepared values in total, and per size, so that consecutive ones differ. */
+/**
+ * The minimum number of prepared values, in total and per size, so that consecutive writes have
+ * different values.
+ */
 const VALUES_MIN = 16_384;
 const TURNS_MIN = 4;
 const NOTHING = new Uint8Array(0);
 
 interface TraceWorkloadOptions {
   readonly trace: OperationTrace | undefined;
-  /** Number of operations in the run phase, at most those of the trace; 0 means all. */
+  /** The number of operations in the run phase, capped at the length of the trace; 0 means all. */
   readonly operations: number;
   /** Size of loaded values whose size is missing in the trace. */
   readonly valueBytes: number;
@@ -375,14 +400,15 @@ interface TraceWorkloadOptions {
 }
 
 /**
- * Replays the operations of a trace in their order; their timing is that of the load.
+ * Replays the operations of a trace in order. Their timing comes from the load model, not the
+ * trace.
  *
  *  1. The load phase inserts the keys that the trace expects to exist.
  *  2. Client i of n issues the operations i, i + n, ...: one client keeps the order of the trace;
  *     several may drift apart. After the last operation it starts over.
  *
- * Traces with these columns among others: Yang, Yue and Rashmi, "A large scale analysis of hundreds
- * of in-memory cache clusters at Twitter", OSDI 2020.
+ * For traces that include these columns, see Yang, Yue and Rashmi, "A large scale analysis of
+ * hundreds of in-memory cache clusters at Twitter", OSDI 2020.
  */
 export class TraceWorkload implements Workload {
   readonly name = TRACE.name;
@@ -401,7 +427,7 @@ export class TraceWorkload implements Workload {
   /** Created with the first client. */
   private made: readonly Uint8Array[] | undefined;
 
-  /** Says how the trace was interpreted, and whether only a part of it is replayed. */
+  /** Notes on how the trace was interpreted, and on whether only part of it is replayed. */
   get notes(): string[] {
     const { length } = this.trace.kinds;
     const part = `only the first ${this.operationCount} of its ${length} operations are replayed`;
@@ -409,10 +435,11 @@ export class TraceWorkload implements Workload {
     return [...this.trace.notes, ...(isCut ? [`trace: ${part}; raise --operations`] : [])];
   }
 
-  /** Throws WORKLOAD_VALUE without a trace, and for numbers out of range. */
+  /** Throws WORKLOAD_VALUE if there is no trace, or if a number is out of range. */
   constructor(options: TraceWorkloadOptions, given: Properties) {
     const { trace, operations, valueBytes, seed, clients = 1 } = options;
-    if (trace === undefined) throw new WorkloadError("WORKLOAD_VALUE", "trace: no file was given");
+    if (trace === undefined)
+      throw new WorkloadError("WORKLOAD_VALUE", "trace: no trace file was specified");
     checkInteger("operations", operations, 0, Number.MAX_SAFE_INTEGER);
     checkInteger("value size", valueBytes, 0, 2 ** 30);
     checkInteger("seed", seed, 0, Number.MAX_SAFE_INTEGER);
@@ -467,7 +494,8 @@ export class TraceWorkload implements Workload {
     return new TraceClient(this.trace, this.values, (operation) => {
       const amount = amounts[place]!;
       operation.kind = kinds[place] as OperationKind;
-      // A twin has a number of its own, or the check for stale reads would expect the key's value.
+      // A twin (I3) has its own key number; otherwise the stale-read check would expect the
+      // original key's value.
       operation.keyNumber = keys[place]! + redirected[place]! * table.count;
       place = (place + count) % kinds.length;
       return amount;
@@ -507,9 +535,11 @@ class TraceClient implements WorkloadClient {
     const isTwin = operation.keyNumber >= table.count;
     const keyNumber = isTwin ? operation.keyNumber - table.count : operation.keyNumber;
     const length = keySizes[keyNumber]!;
-    // Padding with "0", as CacheLib does, would make keys 1 and 10 equal. No file has zero bytes.
+    // Pad with NUL bytes, which no input file contains. Padding with "0", as CacheLib does, would
+    // make the keys 1 and 10 equal.
     for (let i = table.copy(keyNumber, this.key); i < length; i++) this.key[i] = 0;
-    // The twin is not valid UTF-8, so it is no key of the trace; it sorts near its key.
+    // Flipping the top bit makes the twin invalid UTF-8, so it cannot be a key of the trace. It
+    // still sorts near the original key.
     if (isTwin) this.key[length - 1]! ^= 0x80;
     this.keyViews[length] ??= this.key.subarray(0, length);
     operation.key = this.keyViews[length];

@@ -9,7 +9,7 @@ export interface ResolvedProperties {
   readonly client: ClientProperties;
   /** All properties with their effective values, including defaults. */
   readonly inForce: Readonly<Record<string, string>>;
-  /** Rules of YCSB that may surprise the user, one line each. */
+  /** One-line warnings about YCSB behaviour that may surprise the user. */
   readonly warnings: readonly string[];
 }
 
@@ -17,7 +17,7 @@ export interface CoreSettings {
   readonly recordCount: number;
   /** Number of operations; 0 means until a time limit. */
   readonly operationCount: number;
-  /** First key number of the load phase; below, the number of keys, at least 1. */
+  /** The first key number of the load phase. `insertCount` is the number of keys, at least 1. */
   readonly insertStart: number;
   readonly insertCount: number;
   readonly fieldCount: number;
@@ -25,13 +25,13 @@ export interface CoreSettings {
   readonly fieldLengthBytes: number;
   readonly fieldLengthMinBytes: number;
   readonly fieldLengthDistribution: "constant" | "uniform" | "zipfian" | "histogram";
-  /** File that the workload needs if the distribution of field lengths is histogram. */
+  /** The histogram file, if `fieldLengthDistribution` is histogram. */
   readonly fieldLengthHistogramFile: string | undefined;
   readonly fieldNamePrefix: string;
   readonly hashedInserts: boolean;
   readonly zeroPadding: number;
   readonly dataIntegrity: boolean;
-  /** Weights of the kinds in YCSB's order; at least one is above 0. */
+  /** The weights of the operation kinds, in YCSB's order. At least one is above 0. */
   readonly proportions: readonly { readonly value: OperationKind; readonly weight: number }[];
   readonly insertProportion: number;
   readonly requestDistribution: RequestDistribution;
@@ -47,7 +47,7 @@ export interface CoreSettings {
   readonly seed: number;
   readonly theta: number;
   readonly trueZipf: boolean;
-  /** Undefined for YCSB's own random bytes. */
+  /** If undefined, values are YCSB's own random bytes. */
   readonly compressionRatio: number | undefined;
 }
 
@@ -75,9 +75,11 @@ export interface ClientProperties {
   /** Prefix of status lines; "" for none. */
   readonly label: string;
   readonly exporter: "text" | "json" | "json-array";
-  /** Output file of the figures; undefined for standard output. */
+  /** The output file for the measurements; undefined for standard output. */
   readonly exportFile: string | undefined;
-  /** Start of latencies: when an operation was sent, when it was intended, or both. */
+  /**
+   * Where latency is measured from: the actual send time (`op`), the intended send time, or both.
+   */
   readonly measurementInterval: "op" | "intended" | "both";
   /** Percentiles to print in the given order, each above 0 and up to 100. */
   readonly percentiles: readonly number[];
@@ -95,7 +97,10 @@ export interface ClientProperties {
 /** YCSB's replacement for a recordcount of 0. */
 const RECORD_COUNT_UNSET = 2 ** 31 - 1;
 
-/** Largest record in bytes: far above any engine's limit, far below that of an array. */
+/**
+ * The maximum record size in bytes: far above any engine's limit, and far below the maximum array
+ * length.
+ */
 const RECORD_BYTES_MAX = 2 ** 30;
 
 /** The kinds in YCSB's order, each with the property that gives its weight. */
@@ -148,10 +153,14 @@ function readRange(reader: PropertyReader<PropertyName>) {
     ? reader.number("insertcount")
     : recordCount - insertStart;
   if (insertStart >= recordCount) {
-    throw badValue("insertstart", String(insertStart), `must be below recordcount, ${recordCount}`);
+    throw badValue(
+      "insertstart",
+      String(insertStart),
+      `must be less than recordcount (${recordCount})`,
+    );
   }
   if (insertStart + insertCount > recordCount) {
-    const what = `with insertstart ${insertStart} goes beyond recordcount, ${recordCount}`;
+    const what = `plus insertstart (${insertStart}) exceeds recordcount (${recordCount})`;
     throw badValue("insertcount", String(insertCount), what);
   }
   return { recordCount, insertStart, insertCount };
@@ -166,21 +175,21 @@ function readFields(reader: PropertyReader<PropertyName>) {
   ) as CoreSettings["fieldLengthDistribution"];
   const ranged = distribution === "uniform" || distribution === "zipfian";
   if (ranged && fieldLengthMinBytes > fieldLengthBytes) {
-    const what = `is above fieldlength, ${fieldLengthBytes}`;
+    const what = `must not exceed fieldlength (${fieldLengthBytes})`;
     throw badValue("minfieldlength", String(fieldLengthMinBytes), what);
   }
   if (fieldCount * fieldLengthBytes > RECORD_BYTES_MAX) {
-    const what = `times fieldcount ${fieldCount} is above ${RECORD_BYTES_MAX} bytes`;
+    const what = `times fieldcount (${fieldCount}) exceeds the limit of ${RECORD_BYTES_MAX} bytes`;
     throw badValue("fieldlength", String(fieldLengthBytes), what);
   }
   const dataIntegrity = reader.boolean("dataintegrity");
   if (dataIntegrity && distribution !== "constant") {
-    const what = "needs fieldlengthdistribution=constant";
+    const what = "requires fieldlengthdistribution=constant";
     throw badValue("dataintegrity", "true", what);
   }
   const compressionRatio = reader.number("ringbench.compressionratio");
   if (dataIntegrity && !Number.isNaN(compressionRatio)) {
-    const what = "has no meaning with dataintegrity=true, which decides every byte";
+    const what = "cannot be used with dataintegrity=true, which determines every byte of a value";
     throw badValue("ringbench.compressionratio", String(compressionRatio), what);
   }
   return {
@@ -199,12 +208,16 @@ function readFields(reader: PropertyReader<PropertyName>) {
 function readMix(reader: PropertyReader<PropertyName>) {
   const proportions = PROPORTIONS.map(([name, value]) => ({ value, weight: reader.number(name) }));
   if (!proportions.some(({ weight }) => weight > 0)) {
-    throw badValue("readproportion", reader.text("readproportion")!, "and all others add up to 0");
+    throw badValue(
+      "readproportion",
+      reader.text("readproportion")!,
+      "and all other proportions sum to 0; at least one must be greater than 0",
+    );
   }
   const scanLengthMin = reader.number("minscanlength");
   const scanLengthMax = reader.number("maxscanlength");
   if (scanLengthMin > scanLengthMax) {
-    const what = `is above maxscanlength, ${scanLengthMax}`;
+    const what = `must not exceed maxscanlength (${scanLengthMax})`;
     throw badValue("minscanlength", String(scanLengthMin), what);
   }
   return {
@@ -239,23 +252,30 @@ function readRequests(reader: PropertyReader<PropertyName>) {
 function warningsOf(reader: PropertyReader<PropertyName>): string[] {
   const warnings: string[] = [];
   if (reader.number("recordcount") === 0) {
-    warnings.push(`recordcount is not set: YCSB takes ${RECORD_COUNT_UNSET} records`);
+    warnings.push(`recordcount is not set; using YCSB's default of ${RECORD_COUNT_UNSET} records`);
   }
   const set = PROPORTIONS.filter(([name]) => reader.has(name));
   for (const name of ["readproportion", "updateproportion"] as const) {
     if (set.length === 0 || reader.has(name)) continue;
-    warnings.push(`${name} is not set beside other proportions: YCSB adds ${reader.text(name)}`);
+    warnings.push(
+      `${name} is not set, but other proportions are; as in YCSB, it defaults to ` +
+        `${reader.text(name)}`,
+    );
   }
   if (!reader.isDefault("measurementtype")) {
     const given = `measurementtype=${reader.text("measurementtype")}`;
-    warnings.push(`${given}: percentiles of an HdrHistogram are printed, not buckets of 1 ms`);
+    warnings.push(`${given}: printing HdrHistogram percentiles instead of 1 ms buckets`);
   }
   const order = reader.text("insertorder")!;
   if (order !== "hashed" && order !== "ordered") {
-    warnings.push(`insertorder=${order} is neither hashed nor ordered: YCSB takes it as ordered`);
+    warnings.push(
+      `insertorder=${order} is neither hashed nor ordered; treating it as ordered, as YCSB does`,
+    );
   }
   if (reader.number("ringbench.zipfian.theta") >= 1 && !reader.boolean("ringbench.truezipf")) {
-    warnings.push("YCSB's zipfian law ends below theta 1: the true Zipf law is used");
+    warnings.push(
+      "YCSB's zipfian generator requires theta < 1; using the exact Zipf distribution instead",
+    );
   }
   return warnings;
 }
@@ -289,6 +309,10 @@ function percentiles(reader: PropertyReader<PropertyName>): number[] {
   return text.split(",").map((part) => {
     const percentile = part.trim() === "" ? Number.NaN : Number(part);
     if (percentile > 0 && percentile <= 100) return percentile;
-    throw badValue("hdrhistogram.percentiles", text, "is no list of numbers above 0, up to 100");
+    throw badValue(
+      "hdrhistogram.percentiles",
+      text,
+      "must be a list of numbers greater than 0 and at most 100",
+    );
   });
 }

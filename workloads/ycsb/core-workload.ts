@@ -42,7 +42,7 @@ export interface CoreWorkloadOptions {
   readonly name: string;
   /** Content of `CoreSettings.fieldLengthHistogramFile`, if there is one. */
   readonly fieldLengthHistogram?: string;
-  /** The default is the only load generator. */
+  /** This load generator's position among several. Default: it is the only one. */
   readonly lane?: Lane;
 }
 
@@ -65,7 +65,10 @@ export class CoreWorkload implements Workload {
   private readonly counter: AcknowledgedCounter;
   private readonly keys: RequestKeys;
   private readonly makeValues: () => Values;
-  /** Made for the first client, since it takes tens of milliseconds, and plans have none. */
+  /**
+   * Created lazily for the first client, because that takes tens of milliseconds and planning a run
+   * needs no clients.
+   */
   private made: Values | undefined;
 
   /** Throws WORKLOAD_PROPERTY_VALUE for a missing or malformed histogram of field lengths. */
@@ -156,7 +159,7 @@ function histogramTable(
 ): HistogramTable | undefined {
   if (settings.fieldLengthDistribution !== "histogram") return undefined;
   if (text !== undefined) return parseHistogram(text);
-  const what = "names a file whose text was not passed in";
+  const what = "names a file whose contents were not provided";
   throw badValue("fieldlengthhistogram", settings.fieldLengthHistogramFile!, what);
 }
 
@@ -199,7 +202,7 @@ interface CoreRunClientParts {
   readonly lane: Lane;
 }
 
-/** Chooses kinds by weight, and keys among the existing ones. */
+/** Chooses operation kinds by weight, and keys from those that exist. */
 class CoreRunClient implements WorkloadClient {
   private readonly kinds: IntegerGenerator;
   private readonly keys: IntegerGenerator;

@@ -62,7 +62,10 @@ export class KeyWriter {
     return this.writePair(this.pair[0]!, this.pair[1]!);
   }
 
-  /** Accepts a signed 64-bit number that is not negative, or -2^63, which YCSB prints too. */
+  /**
+   * Writes the key for a 64-bit number given as two 32-bit halves. The number must be non-negative
+   * or -2^63, which YCSB also prints as negative.
+   */
   writePair(high: number, low: number): Uint8Array {
     if (high < 0) return Buffer.from(`${PREFIX}-9223372036854775808`, "latin1");
     // Splits the number into units of 10^8 and the rest: 2^48 = 2814749 * 10^8 + 76710656, 2^32 =

@@ -1,4 +1,4 @@
-// The six core workloads of YCSB, as properties written for this project.
+// The six core YCSB workloads (A to F), defined as sets of properties.
 //
 // Each preset sets every proportion, since YCSB's defaults for reads and updates are not 0.
 
@@ -45,7 +45,7 @@ function preset(
 export const PRESETS: readonly Preset[] = [
   preset("a", "half reads, half updates (a session store)", { read: 0.5, update: 0.5 }),
   preset("b", "95 % reads, 5 % updates (photo tags)", { read: 0.95, update: 0.05 }),
-  preset("c", "reads only (a cache of profiles)", { read: 1 }),
+  preset("c", "reads only (a user profile cache)", { read: 1 }),
   preset(
     "d",
     "95 % reads of the latest records, 5 % inserts (status updates)",
@@ -54,11 +54,11 @@ export const PRESETS: readonly Preset[] = [
   ),
   preset(
     "e",
-    "95 % scans of up to 100 records, 5 % inserts (threads of a conversation)",
+    "95 % scans of up to 100 records, 5 % inserts (threaded conversations)",
     { scan: 0.95, insert: 0.05 },
     { minscanlength: "1", maxscanlength: "100", scanlengthdistribution: "uniform" },
   ),
-  preset("f", "half reads, half read-modify-writes (a database of users)", {
+  preset("f", "half reads, half read-modify-writes (a user database)", {
     read: 0.5,
     readModifyWrite: 0.5,
   }),

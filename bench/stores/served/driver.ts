@@ -1,9 +1,10 @@
-// The drivers of stores: packages that a user installs for the stores he has.
+// Loads store drivers: optional npm packages that users install for the stores they want to
+// benchmark.
 
 import { installedVersion } from "../../../engines/native/package.ts";
 import { StoreError } from "../../system/store-error.ts";
 
-/** Rejects with STORE_PACKAGE, in one line, when the package is not installed or does not load. */
+/** Rejects with a one-line STORE_PACKAGE error if the package is not installed or fails to load. */
 export async function loadDriver<T>(packageName: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load();
@@ -13,8 +14,8 @@ export async function loadDriver<T>(packageName: string, load: () => Promise<T>)
     throw new StoreError(
       "STORE_PACKAGE",
       isMissing
-        ? `this store needs the package ${packageName}: npm install ${packageName}`
-        : `the package ${packageName} does not load: ${message.split("\n")[0]}`,
+        ? `this store requires the package ${packageName}: npm install ${packageName}`
+        : `cannot load the package ${packageName}: ${message.split("\n")[0]}`,
       { cause },
     );
   }
@@ -24,7 +25,7 @@ function isInstalled(packageName: string): boolean {
   return installedVersion(packageName) !== "not installed";
 }
 
-/** The same bytes as a Buffer, since some drivers take nothing else. */
+/** Wraps the bytes in a Buffer without copying them, because some drivers accept only Buffers. */
 export function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }

@@ -1,20 +1,22 @@
-// etcd, by version 3 of its API.
+// The store adapter for etcd (v3 API).
 //
-// A record is one key under `ringbench:SPACE:`. etcd keeps keys in the order of their bytes, so
-// that scans need no more.
+// Each record is one key with the prefix `ringbench:SPACE:`. etcd sorts keys bytewise, so scans
+// need no extra index.
 //
-// Levels. Reads: a `linearizable` one waits until a majority confirms what the asked member knows.
-// A `serializable` one is answered by that member alone, which may be behind or cut off. Writes: a
-// `quorum` has each in its log, always.
+// Consistency levels. A `linearizable` read waits until a majority confirms that the contacted
+// member is up to date. A `serializable` read is served by that member alone, which may be lagging
+// or partitioned. Writes are always `quorum`: a majority has logged them.
 //
-// Members. An address may name several, which share the reads: each logical client reads from one
-// of them. Writes go to the first. If nothing answers there, the next one is asked.
+// Members. An address may list several members. Reads are spread over them, with each logical
+// client reading from one member. Writes go to the first member. If a member is unreachable, the
+// request goes to the next one.
 //
-// Durability is `group`: members sync their logs before they answer, once for all that waits. So a
-// `serializable` read may be old, and yet no acknowledged write is lost.
+// Durability is `group`: members sync their logs before they respond, with one sync for all pending
+// writes. A `serializable` read may therefore be stale, but no acknowledged write is lost.
 //
-// Logins. A token ends after some minutes, and with the member that gave it. Each connection has
-// its own, and logs in again when it is refused: nothing has happened then.
+// Authentication. A token expires after a few minutes, or when the member that issued it stops.
+// Each connection has its own token. If the token is rejected, the request had no effect, so the
+// connection logs in again and retries.
 
 import { isIP } from "node:net";
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from "node:tls";
@@ -43,18 +45,21 @@ import {
 
 const PORT = 2379;
 const CONNECT_MS_MAX = 5000;
-/** etcd itself gives a request up after 7 s without a majority; this is for a lost member. */
+/**
+ * etcd itself times a request out after 7 s without a majority; this timeout covers a member that
+ * has stopped responding.
+ */
 const ANSWER_MS_MAX = 10_000;
 const RECONNECT_MS = 50;
-/** One request must not hold the others up for long. */
+/** Bounds the size of a delete, so that it does not block other requests for long. */
 const KEYS_PER_DELETE = 10_000;
 
 const CHANNEL_OPTIONS = {
-  // A scan may find more than the default of 4 MiB.
+  // A scan response may exceed the default limit of 4 MiB.
   "grpc.max_receive_message_length": -1,
   "grpc.initial_reconnect_backoff_ms": RECONNECT_MS,
   "grpc.max_reconnect_backoff_ms": RECONNECT_MS,
-  // What is measured is the store, and not a proxy that the environment names.
+  // Ignore HTTP proxies set in the environment, so that only the store is measured.
   "grpc.enable_http_proxy": 0,
   "grpc.enable_channelz": 0,
 } as const;
@@ -80,7 +85,7 @@ export const etcdKind: ServedKind = {
 
 interface RangeRequest {
   readonly key: Uint8Array;
-  /** Not inclusive; only `key` without it. */
+  /** Exclusive. If it is absent, the request covers only `key`. */
   readonly rangeEnd?: Uint8Array;
   readonly limit?: number;
   readonly serializable?: boolean;
@@ -98,7 +103,7 @@ interface PutRequest {
   readonly lease?: Lease;
 }
 
-/** Its number has 64 bits. */
+/** An opaque 64-bit lease ID. */
 type Lease = object;
 
 interface TxnRequest {
@@ -126,14 +131,16 @@ function methodOf<Q, A>(service: string, name: string): MethodDefinition<Q, A> {
   return (PROTO[`etcdserverpb.${service}`] as ServiceDefinition)[name] as MethodDefinition<Q, A>;
 }
 
-/** All logical clients share it, since HTTP/2 carries many requests at once. */
+/**
+ * A connection to one member. All logical clients share it, because HTTP/2 multiplexes requests.
+ */
 class Connection {
   readonly place: string;
   readonly #client: Client;
   readonly #who: Login;
-  /** Has the token of who logged in. */
+  /** Carries the auth token after a login. */
   #metadata = new Metadata();
-  /** The last one, which may have failed. */
+  /** The most recent login attempt, which may have failed. */
   #login: Promise<void> | undefined;
 
   constructor(address: URL, who: Login) {
@@ -146,7 +153,9 @@ class Connection {
         : new Client(this.place, credentials.createInsecure(), CHANNEL_OPTIONS);
   }
 
-  /** Resolves to what `read` makes of the answer. Rejects with StoreError. */
+  /**
+   * Sends a request and resolves to the response as converted by `read`. Rejects with StoreError.
+   */
   ask<Q, A, T>(
     method: MethodDefinition<Q, A>,
     request: Q,
@@ -154,7 +163,8 @@ class Connection {
     answerMsMax = ANSWER_MS_MAX,
   ): Promise<T> {
     const send = () => this.#send(method, request, read, answerMsMax, this.#metadata);
-    // RINGBENCH_STORE_PASSWORD may be meant for another store; users of etcd always have a name.
+    // Log in only if there is a user name: every etcd user has one, and a password from
+    // RINGBENCH_STORE_PASSWORD may be meant for another store.
     return this.#who.name === "" ? send() : this.#asUser(send);
   }
 
@@ -165,7 +175,8 @@ class Connection {
       return await send();
     } catch (error) {
       if (!(error instanceof LoginOver)) throw error;
-      // Of all requests that are refused at once, the first logs in for the others.
+      // If several requests are rejected at once, only the first logs in again; the rest wait for
+      // that login.
       if (this.#login === login) this.#login = this.#logIn();
       await this.#login;
       return send();
@@ -179,7 +190,7 @@ class Connection {
       return metadata;
     };
     try {
-      // A token that has ended would have the login refused too.
+      // Send no token: an expired token would make the login itself fail.
       const none = new Metadata();
       this.#metadata = await this.#send(LOG_IN, this.#who, metadataOf, CONNECT_MS_MAX, none);
     } catch (error) {
@@ -216,7 +227,7 @@ class Connection {
   }
 }
 
-/** The member that takes the writes. */
+/** The index of the member that receives the writes. */
 const FIRST = 0;
 
 class Members {
@@ -229,8 +240,8 @@ class Members {
   }
 
   /**
-   * Asks the member with this number, or the next one if nothing answers there, since nothing has
-   * happened then. Rejects with StoreError.
+   * Sends a request to the member with the given index. If that member is unreachable, the request
+   * had no effect and is sent to the next member. Rejects with StoreError.
    */
   async ask<Q, A, T>(
     member: number,
@@ -256,15 +267,17 @@ class Members {
 }
 
 /**
- * TLS has no addresses among the names of servers, and grpc-js would send one. So another name
- * stands for it, and the certificate is compared with the address.
+ * Creates a TLS client. TLS does not allow an IP address as the server name (SNI), but grpc-js
+ * would send one. For an IP address, a placeholder name is sent instead, and the certificate is
+ * checked against the address.
  */
 function secureClient(place: string, hostname: string): Client {
   const host = hostname.replace(/^\[|\]$/g, "");
   const checkIdentity = (_: string, certificate: PeerCertificate) => {
     return checkServerIdentity(host, certificate);
   };
-  // The authorities that Node trusts, as with other stores; those of gRPC may be set apart.
+  // Trust Node's certificate authorities, as the other adapters do; gRPC's own may be configured
+  // differently.
   const security = credentials.createFromSecureContext(createSecureContext(), {
     checkServerIdentity: checkIdentity,
   });
@@ -272,7 +285,7 @@ function secureClient(place: string, hostname: string): Client {
   return new Client(place, security, { ...CHANNEL_OPTIONS, ...name });
 }
 
-/** The value of the marker: another one is somebody else's. */
+/** The value of the marker key. Any other value means that ringbench does not own the key space. */
 const MARK = "made by ringbench";
 
 async function openStore(members: Members, use: StoreUse): Promise<ServedStore> {
@@ -282,7 +295,7 @@ async function openStore(members: Members, use: StoreUse): Promise<ServedStore> 
   const names = namesOf(use.space);
   const isLinearizable = use.read === "linearizable";
   const promise = isLinearizable ? "never stale" : "may be stale";
-  const kept = `writes by a ${use.write}: none is lost`;
+  const kept = `${use.write} writes: no acknowledged write is lost`;
   return {
     clients: Array.from({ length: members.count }, (_, member) => {
       return new EtcdClient(members, member, names, !isLinearizable);
@@ -292,7 +305,7 @@ async function openStore(members: Members, use: StoreUse): Promise<ServedStore> 
     durability: "group",
     keepsWrites: true,
     promise: isLinearizable ? "linearizable" : "eventual",
-    notes: [`reads ${use.read}: ${promise}; ${kept}`],
+    notes: [`${use.read} reads: ${promise}; ${kept}`],
     ...spaceOn(members, names),
   };
 }
@@ -316,17 +329,17 @@ function spaceOn(members: Members, { marker, records, end }: SpaceNames): Served
         next = more ? after(kvs.at(-1)!.key) : undefined;
         await members.ask(FIRST, DELETE, { key: records, rangeEnd: next ?? end }, () => {});
       }
-      // Last, so that a clearing that was interrupted can be done again.
+      // Delete the marker last, so that an interrupted clear can be retried.
       await members.ask(FIRST, DELETE, { key: marker }, () => {});
     },
     close: async () => members.close(),
   };
 }
 
-/** Keys of a space. */
+/** The marker key and the key range of one key space. */
 interface SpaceNames {
   readonly marker: Buffer;
-  /** In front of each record's key. */
+  /** The prefix of every record key. */
   readonly records: Buffer;
   /** Greater than the key of any record. */
   readonly end: Buffer;
@@ -339,7 +352,7 @@ function namesOf(space: string): SpaceNames {
   return { marker: Buffer.from(marker), records, end };
 }
 
-/** The next key that there can be. */
+/** Returns the smallest key that is greater than `key`. */
 function after(key: Uint8Array): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
@@ -347,8 +360,9 @@ function after(key: Uint8Array): Buffer {
 const DONE: Found = { values: [], attempts: 1 };
 
 /**
- * Records vanish with their lease. Those of one second share it, since each lease costs a write of
- * its own; it lasts a second longer than asked for.
+ * Implements record expiry: etcd deletes a record when its lease expires. Granting a lease costs a
+ * write, so records written within the same second share one lease, which lasts one second longer
+ * than requested.
  */
 class Leases {
   readonly #members: Members;
@@ -366,7 +380,8 @@ class Leases {
       const leaseOf = ({ ID }: { readonly ID: Lease }) => ID;
       const lease = this.#members.ask(FIRST, GRANT, { TTL: expireSeconds + 1 }, leaseOf);
       this.#last = lease;
-      // A refusal is of the writes that waited for it; the next write asks again.
+      // If the grant fails, only the writes that waited for it fail; the next write requests a new
+      // lease.
       lease.catch(() => {
         if (this.#last === lease) this.#last = undefined;
       });
@@ -383,7 +398,7 @@ class EtcdClient implements StoreClient {
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;
   readonly #members: Members;
-  /** The one that it reads from. */
+  /** The index of the member that this client reads from. */
   readonly #member: number;
   readonly #prefix: Buffer;
   readonly #end: Buffer;
@@ -409,7 +424,7 @@ class EtcdClient implements StoreClient {
     return this.#members.ask(this.#member, RANGE, request, foundOf);
   }
 
-  /** A majority has all that any member has acknowledged. */
+  /** Uses a linearizable read, which sees every acknowledged write. */
   getFromAll(key: Uint8Array): Promise<Found> {
     return this.#members.ask(FIRST, RANGE, { key: this.#nameOf(key) }, foundOf);
   }
@@ -472,33 +487,57 @@ function foundOf({ kvs }: RangeResponse): Found {
   return { values: kvs.length === 0 ? [] : [kvs[0]!.value], attempts: 1 };
 }
 
-const PASSWORD = "give the name and the password as etcd://NAME:PASSWORD@HOST:PORT";
-const AUTHORITY = "set NODE_EXTRA_CA_CERTS to the file of its authority, or use the name in it";
-const SPACE = "compact and defragment it, disarm its alarm, or raise --quota-backend-bytes";
-const SIZE = "take smaller values, or raise --max-request-bytes (1.5 MiB unless set)";
-const ADDRESS = "check the address (etcds:// if it has TLS), and start the store";
+const PASSWORD = "specify the user name and password as etcd://NAME:PASSWORD@HOST:PORT";
+const AUTHORITY =
+  "set NODE_EXTRA_CA_CERTS to the CA certificate file, or use the " +
+  "host name that is in the certificate";
+const SPACE = "compact and defragment etcd and disarm its alarm, or raise --quota-backend-bytes";
+const SIZE = "use smaller values, or raise --max-request-bytes (default 1.5 MiB)";
+const ADDRESS = "check the address (use etcds:// for TLS) and that the store is running";
 
-/** The token has ended, or somebody has changed who may do what since it was given. */
+/**
+ * Matches the errors for a token that has expired, or that was issued before the permissions last
+ * changed.
+ */
 const LOGIN_OVER = /invalid auth token|revision of auth store is old/;
 
-/** A request was refused since its login has ended. */
+/** A request was rejected because its auth token is no longer valid. */
 class LoginOver extends StoreError {}
 
-/** What etcd, gRPC and TLS say, as far as it is shown, and the cure. The first that fits counts. */
+/**
+ * Maps error text from etcd, gRPC and TLS to an error code and advice. The first matching pattern
+ * wins, and only the matched text is shown to the user.
+ */
 const FAILURES: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
-  [/authentication is not enabled/, "STORE_PASSWORD", "leave name and password out"],
-  [LOGIN_OVER, "STORE_PASSWORD", "the login ends at once: let etcd's --auth-token last"],
+  [
+    /authentication is not enabled/,
+    "STORE_PASSWORD",
+    "remove the user name and password from the address",
+  ],
+  [
+    LOGIN_OVER,
+    "STORE_PASSWORD",
+    "the token expires immediately, so raise the TTL in etcd's --auth-token",
+  ],
   [/authentication failed|user name is empty|permission denied/, "STORE_PASSWORD", PASSWORD],
-  [/not supported for learner/, "STORE_READ_ONLY", "give the address of a member that votes"],
+  [/not supported for learner/, "STORE_READ_ONLY", "use the address of a voting member"],
   [/database space exceeded/, "STORE_FULL", SPACE],
   [/request is too large|message larger than max/, "STORE_UNSUPPORTED", SIZE],
-  [/alert (bad certificate|certificate required)/, "STORE_CERTIFICATE", "it wants one of clients"],
+  [
+    /alert (bad certificate|certificate required)/,
+    "STORE_CERTIFICATE",
+    "the server requires a client certificate",
+  ],
   [/[^:. ][^:.]*certificate[^:;]*/, "STORE_CERTIFICATE", AUTHORITY],
   [/No connection established|Name resolution failed/, "STORE_UNREACHABLE", ADDRESS],
-  [/request timed out|Deadline exceeded/, "STORE_TIMEOUT", "look at its members, and the network"],
+  [
+    /request timed out|Deadline exceeded/,
+    "STORE_TIMEOUT",
+    "check the etcd members and the network",
+  ],
 ];
 
-/** With these the operation may have happened. */
+/** After these status codes, the operation may or may not have been applied. */
 const LOST: ReadonlySet<status> = new Set([
   ...[status.UNAVAILABLE, status.CANCELLED, status.INTERNAL, status.UNKNOWN],
 ]);

@@ -1,5 +1,5 @@
-// Cassandra on this machine: nodes that all take reads and writes, each at an address of its own,
-// since its clients look for all nodes at the same port.
+// Runs a Cassandra cluster on this machine. Every node accepts reads and writes. Each node has its
+// own IP address, because Cassandra clients expect all nodes to use the same port.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -20,17 +20,20 @@ import {
 
 const ASK_EVERY_MS = 200;
 const HEAP_MIB_MAX = 1200;
-/** Cassandra does not work with much less. */
+/** Cassandra does not run with a much smaller heap. */
 const HEAP_MIB_MIN = 400;
 
-/** Without a sync, a node that is killed loses what it wrote last. So there is none for `os`. */
+/**
+ * Commit log settings by durability level. There is no entry for `os`, because without a sync a
+ * killed node loses its most recent writes.
+ */
 const LOGS: Readonly<Record<"group" | "memory", string>> = {
   memory: "commitlog_sync: periodic\ncommitlog_sync_period: 10000ms",
-  // Writes wait for the next sync, which comes so long after the last one.
+  // Writes wait for the next sync, which happens one group window after the previous sync.
   group: "commitlog_sync: group\ncommitlog_sync_group_window: 2ms",
 };
 
-/** Parts of Java that Cassandra uses although they are not meant for others. */
+/** Internal JDK packages that Cassandra uses. */
 const EXPORTS = {
   "java.base": ["jdk.internal.misc", "jdk.internal.ref", "jdk.internal.util", "sun.nio.ch"],
   "java.management.rmi": ["com.sun.jmx.remote.internal.rmi"],
@@ -52,7 +55,7 @@ interface LocalCassandraOptions extends LocalOptions {
   readonly downloads?: boolean;
 }
 
-/** Starts `cassandra-1` and others. Rejects with the errors of `startServers`. */
+/** Starts the nodes `cassandra-1`, `cassandra-2`, ... Rejects with the errors of `startServers`. */
 export async function startLocalCassandra(
   dir: string,
   { nodes, durability, downloads = false, ...options }: LocalCassandraOptions,
@@ -68,25 +71,31 @@ export async function startLocalCassandra(
   });
 }
 
-/** Half of what is free is for the heaps: nodes take as much beside them. */
+/**
+ * Returns the heap size of each node. The heaps get half of the free memory, because the nodes use
+ * as much again off-heap.
+ */
 function heapOf(nodes: number): number {
   const freeMiB = Math.floor(os.freemem() / 2 ** 20);
   const heapMiB = Math.min(HEAP_MIB_MAX, Math.floor(freeMiB / 2 / nodes));
   if (heapMiB >= HEAP_MIB_MIN) return heapMiB;
-  const what = `${nodes} nodes of Cassandra need ${2 * nodes * HEAP_MIB_MIN} MiB of memory`;
-  throw new StoreError("STORE_PROGRAM", `${what}, and ${freeMiB} are free: start fewer`);
+  const what = `${nodes} Cassandra nodes require ${2 * nodes * HEAP_MIB_MIN} MiB of memory`;
+  throw new StoreError(
+    "STORE_PROGRAM",
+    `${what}, but only ${freeMiB} MiB is free; start fewer nodes`,
+  );
 }
 
 interface CassandraWays {
   readonly archives: readonly string[];
   readonly heapMiB: number;
-  /** The settings of its log. */
+  /** The commit log settings for cassandra.yaml. */
   readonly log: string;
 }
 
 class LocalCassandra extends ServerGroup {
   readonly #ways: CassandraWays;
-  /** The same on all nodes. */
+  /** The client port, which is the same on all nodes. */
   readonly #port: number;
   readonly #peerPort: number;
 
@@ -97,7 +106,7 @@ class LocalCassandra extends ServerGroup {
     this.#peerPort = parts.peerPorts.get(this.names[0]!)!;
   }
 
-  /** Clients learn of the others from any node that serves. */
+  /** The address of any reachable node; clients discover the other nodes from it. */
   get address(): string {
     const name = this.names.find((each) => this.isInReach(each)) ?? this.names[0]!;
     return `cassandra://${this.hostOf(name)}:${this.#port}`;
@@ -119,10 +128,10 @@ class LocalCassandra extends ServerGroup {
       ...wordsFor("--add-exports", EXPORTS),
       ...wordsFor("--add-opens", OPENS),
       ...["-Dio.netty.tryReflectionSetAccessible=true", "-Djava.io.tmpdir=."],
-      // Else it closes its log once it has started.
+      // Without the foreground flag, Cassandra closes its log output after startup.
       ...["-Dcassandra-foreground=yes", "-XX:+ExitOnOutOfMemoryError"],
       ...[`-Dcassandra.config=${pathToFileURL(settings)}`, `-Dcassandra.storagedir=${home}`],
-      // There are no nodes of earlier times to wait for.
+      // Shorten the startup delays: there are no pre-existing nodes to wait for.
       ...["-Dcassandra.skip_wait_for_gossip_to_settle=0", "-Dcassandra.ring_delay_ms=1000"],
       ...["-cp", [".", ...archives].join(path.delimiter)],
       "org.apache.cassandra.service.CassandraDaemon",
@@ -130,7 +139,7 @@ class LocalCassandra extends ServerGroup {
     await processes.start(name, {
       command: network?.commandFor(name, command) ?? command,
       answers: async () => {
-        // Another server may have taken the port.
+        // Check the cluster name, because another server may be listening on the port.
         const rows = await this.#ask(name, "SELECT cluster_name FROM system.local", 1);
         if (rows?.[0]?.cluster_name === this.#clusterName) return true;
         await processes.sleep(ASK_EVERY_MS);
@@ -140,14 +149,17 @@ class LocalCassandra extends ServerGroup {
   }
 
   async promote(): Promise<void> {
-    const what = "Cassandra has no primary, and all its nodes take writes";
-    throw new StoreError("STORE_UNSUPPORTED", `${what}: leave promote out`);
+    const what = "Cassandra has no primary, and every node accepts writes";
+    throw new StoreError("STORE_UNSUPPORTED", `promote is not supported: ${what}`);
   }
 
-  /** Resolves when each node reaches all others. What one missed comes to it later. */
+  /**
+   * Resolves when every node can reach all other nodes. Writes that a node missed are delivered
+   * later.
+   */
   async recover(): Promise<void> {
     await Promise.all(this.names.map((name) => this.bringBack(name)));
-    // Each node has a copy of these records.
+    // This table is replicated to every node.
     const table = "system_distributed.view_build_status";
     const query = `SELECT status FROM ${table} WHERE keyspace_name = '' AND view_name = ''`;
     for (const name of this.names) {
@@ -183,7 +195,10 @@ ${this.#ways.log}
 `;
   }
 
-  /** Undefined unless this node answers, and as many replicas with it. */
+  /**
+   * Runs a query on the given node. Returns undefined unless that node and the given number of
+   * replicas respond.
+   */
   async #ask(name: string, query: string, replicas: number): Promise<Rows | undefined> {
     const driver = await loadDriver("cassandra-driver", () => import("cassandra-driver"));
     const { AllowListPolicy, RoundRobinPolicy } = driver.policies.loadBalancing;
@@ -193,7 +208,7 @@ ${this.#ways.log}
       policies: { loadBalancing: new AllowListPolicy(new RoundRobinPolicy(), [place]) },
     });
     try {
-      // The protocol has these numbers for the levels ONE, TWO and THREE.
+      // In the protocol, the consistency levels ONE, TWO and THREE are the numbers 1, 2 and 3.
       return (await client.execute(query, [], { consistency: replicas })).rows;
     } catch {
       return undefined;

@@ -1,4 +1,5 @@
-// etcd on this machine: members that elect a leader among themselves, and need a majority to serve.
+// Runs an etcd cluster on this machine. The members elect a leader and need a majority to serve
+// requests.
 
 import { HOST } from "../../faults/free-ports.ts";
 import { PeerProxy } from "../../faults/peer-proxy.ts";
@@ -14,8 +15,8 @@ import {
 const ASK_EVERY_MS = 20;
 
 /**
- * Peers are named by this address of the own machine. Go, in which etcd is written, never asks a
- * proxy for the usual one, and the links could not be cut.
+ * The host in peer URLs. Links are cut in an HTTP proxy, and Go (in which etcd is written) bypasses
+ * proxies for 127.0.0.1, so the peers use this other address of the local machine.
  */
 const PEER_HOST = "0.0.0.0";
 
@@ -23,7 +24,10 @@ interface LocalEtcdOptions extends LocalOptions {
   readonly members: number;
 }
 
-/** Starts `etcd-1`, the first leader, and others. Rejects with the errors of `startServers`. */
+/**
+ * Starts the members `etcd-1` (the initial leader), `etcd-2`, ... Rejects with the errors of
+ * `startServers`.
+ */
 export async function startLocalEtcd(
   dir: string,
   { members, ...options }: LocalEtcdOptions,
@@ -36,16 +40,16 @@ export async function startLocalEtcd(
 
 class LocalEtcd extends ServerGroup {
   readonly #proxies = new Map<string, Promise<PeerProxy>>();
-  /** The member that was made the leader last. */
+  /** The member that was most recently promoted to leader. */
   #leader = this.names[0]!;
 
-  /** The leader comes first, and takes the writes. */
+  /** Lists the leader first, so that it receives the writes. */
   get address(): string {
     const names = [this.#leader, ...this.names.filter((name) => name !== this.#leader)];
     return `etcd://${names.map((name) => `${HOST}:${this.parts.ports.get(name)}`).join()}`;
   }
 
-  /** Resolves when the member serves, for which a majority must reach each other. */
+  /** Resolves when the member serves requests, which requires a connected majority. */
   async restart(name: string): Promise<void> {
     const { processes, ports, peerPorts } = this.parts;
     await processes.stop(name);
@@ -60,19 +64,19 @@ class LocalEtcd extends ServerGroup {
         ...["--listen-peer-urls", `http://${HOST}:${peerPorts.get(name)}`],
         ...["--initial-advertise-peer-urls", peerUrl(name)],
       ],
-      // A proxy that the user has for the web is none for peers.
+      // Override the user's web proxy settings, which must not apply to peer traffic.
       env: { HTTP_PROXY: proxy, http_proxy: proxy, NO_PROXY: "", no_proxy: "" },
       answers: async () => (await this.#stateOf(name)) !== undefined,
     });
   }
 
-  /** Resolves when the member leads. */
+  /** Resolves when the member has become the leader. */
   async promote(name: string): Promise<void> {
     for (;;) {
       const reached = this.names.filter((each) => this.isInReach(each));
       if (!reached.includes(name) || reached.length <= this.names.length / 2) {
-        const why = `${name} is not among a majority of members that reach each other`;
-        throw new StoreError("STORE_UNREACHABLE", `${why}, and cannot lead`);
+        const why = "it is not part of a connected majority of members";
+        throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: ${why}`);
       }
       const states = await Promise.all(reached.map((each) => this.#stateOf(each)));
       const own = states[reached.indexOf(name)];
@@ -98,13 +102,13 @@ class LocalEtcd extends ServerGroup {
   }
 
   override async close(): Promise<void> {
-    // First, since they use the links.
+    // Close the proxies first, because they use the links.
     const proxies = await Promise.all(this.#proxies.values());
     await Promise.all(proxies.map((proxy) => proxy.close()));
     await super.close();
   }
 
-  /** Empty when peers reach each other directly. */
+  /** Returns the address of the member's proxy, or "" if peers connect directly. */
   async #proxyFor(name: string): Promise<string> {
     const { links, peerPorts } = this.parts;
     if (links === undefined) return "";
@@ -123,7 +127,7 @@ class LocalEtcd extends ServerGroup {
     return ((await this.#stateOf(name))?.applied ?? -1) >= written;
   }
 
-  /** Undefined when the member does not answer. */
+  /** Returns undefined if the member does not respond. */
   async #stateOf(name: string): Promise<MemberState | undefined> {
     const answer = await this.#ask(name, "maintenance/status", {});
     if (answer?.header === undefined) return undefined;
@@ -131,7 +135,7 @@ class LocalEtcd extends ServerGroup {
     return { id: header.member_id, leader, applied: Number(raftAppliedIndex ?? raftIndex) };
   }
 
-  /** Undefined when nothing answers. */
+  /** Calls the member's JSON API. Returns undefined if the member does not respond. */
   async #ask(name: string, call: string, request: object): Promise<Answer | undefined> {
     try {
       const url = `http://${HOST}:${this.parts.ports.get(name)}/v3/${call}`;
@@ -143,7 +147,7 @@ class LocalEtcd extends ServerGroup {
   }
 }
 
-/** Numbers of 64 bits come as text. */
+/** etcd encodes 64-bit integers as JSON strings. */
 interface Answer {
   readonly header?: { readonly member_id: string };
   readonly leader?: string;
@@ -153,8 +157,8 @@ interface Answer {
 
 interface MemberState {
   readonly id: string;
-  /** The id of the member that this one takes for the leader; empty if there is none. */
+  /** The ID of the leader according to this member; empty if there is no leader. */
   readonly leader: string;
-  /** The last entry of the log that it has applied. */
+  /** The index of the last Raft log entry that this member has applied. */
   readonly applied: number;
 }

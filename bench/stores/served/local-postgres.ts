@@ -1,12 +1,13 @@
-// PostgreSQL on this machine: a primary, and replicas that get its log as a stream. Nothing watches
-// them, so that a replica takes over only when `promote` says so, as an operator would.
+// Runs PostgreSQL on this machine: a primary and streaming replicas. There is no automatic
+// failover: a replica becomes the primary only through `promote`, as if an operator had promoted
+// it.
 //
-// The others may then have writes that the new primary lacks. So each gets a new copy of all data.
-// A server that is down, paused or cut off gets it when it is back; a primary that was cut off
-// takes writes until then, and loses them.
+// After a promotion, the other servers may have writes that the new primary is missing, so each of
+// them is rebuilt from a new base backup. A server that is down, paused or partitioned is rebuilt
+// when it returns. A partitioned old primary keeps accepting writes until then, and loses them.
 //
-// With replicas, a commit at `on`, `remote_write` and `remote_apply` waits for one of them, always:
-// a new primary without a replica keeps such commits waiting until it has one again.
+// If there are replicas, a commit at `on`, `remote_write` or `remote_apply` always waits for one
+// replica. A new primary without a replica blocks such commits until a replica connects.
 
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
@@ -26,16 +27,17 @@ import {
 import type { ServerUser } from "./server-processes.ts";
 
 const ASK_EVERY_MS = 20;
-/** The administrator of these servers, whose password is in the address. */
+/** The superuser of these servers. Its password is included in the address. */
 const NAME = "ringbench";
-/** In the folder of the first server. */
+/** Stored in the directory of the first server. */
 const PASSWORD_FILE = "password";
-/** In the folder of a server whose data has another history than that of the primary. */
+/** A marker file in the directory of a server whose data has diverged from the primary's. */
 const OUTDATED = "outdated";
 
 /**
- * The data appears as a whole, so that a start that was killed can be done again. The arguments are
- * the server, which the shell becomes.
+ * Returns a shell script that creates the data directory if it is missing, and then execs its
+ * arguments (the server command). The directory is renamed into place atomically, so a startup that
+ * was killed can be retried.
  */
 const serveWith = (make: string): string => {
   return `[ -d data ] || { rm -rf new && ${make} && mv new data; } && exec "$@"`;
@@ -48,11 +50,13 @@ const COPY = serveWith(
 
 interface LocalPostgresOptions extends LocalOptions {
   readonly replicas: number;
-  /** What an acknowledged write survives on each server: with `os` no log is synced. */
+  /** The durability of an acknowledged write on each server. With `os`, the WAL is not synced. */
   readonly durability: Durability;
 }
 
-/** Starts `postgres-1`, the primary, and replicas. Rejects with the errors of `startServers`. */
+/**
+ * Starts the primary, `postgres-1`, and its replicas. Rejects with the errors of `startServers`.
+ */
 export async function startLocalPostgres(
   dir: string,
   { replicas, durability, ...options }: LocalPostgresOptions,
@@ -68,7 +72,7 @@ export async function startLocalPostgres(
 }
 
 interface PostgresWays {
-  /** The folder of its programs. */
+  /** The directory that contains the PostgreSQL binaries. */
   readonly programs: string;
   readonly user: ServerUser | undefined;
   readonly syncs: boolean;
@@ -78,7 +82,7 @@ class LocalPostgres extends ServerGroup {
   readonly #ways: PostgresWays;
   readonly #password: string;
   #primary: string;
-  /** The others get the data of a new primary. */
+  /** Settles when the other servers have been rebuilt from a newly promoted primary. */
   #following: Promise<unknown> = Promise.resolve();
 
   constructor(parts: ConstructorParameters<typeof ServerGroup>[0], ways: PostgresWays) {
@@ -98,15 +102,15 @@ class LocalPostgres extends ServerGroup {
     for (const each of own) fs.chownSync(each, user.uid, user.gid);
   }
 
-  /** The primary comes first. */
+  /** Lists the primary first. */
   get address(): string {
     return this.#addressOf(this.#primary, ...this.names.filter((name) => name !== this.#primary));
   }
 
-  /** A server whose data is outdated stays down while the primary is out of reach. */
+  /** A server whose data is outdated stays down while the primary is unreachable. */
   async restart(name: string): Promise<void> {
     const { processes, ports } = this.parts;
-    // Clients that stay connected do not keep it.
+    // SIGINT requests a fast shutdown, which does not wait for connected clients.
     await processes.stop(name, "SIGINT");
     const isPrimary = name === this.#primary;
     if (!isPrimary && (this.#has(name, OUTDATED) || !this.#has(name, "data"))) {
@@ -122,9 +126,9 @@ class LocalPostgres extends ServerGroup {
       unix_socket_directories: "",
       cluster_name: name,
       fsync: syncs ? "on" : "off",
-      // Those who read from a replica are still there when it takes over, and the writers come.
+      // A promoted replica keeps its readers' connections and must also accept the writers'.
       max_connections: 300,
-      // Else a replica waits for five seconds before it looks for a lost primary again.
+      // By default, a replica waits five seconds before it reconnects to a lost primary.
       wal_retrieve_retry_interval: "100ms",
       synchronous_standby_names: this.names.length > 1 ? "ANY 1 (*)" : "",
       ...(isPrimary ? {} : await this.#sourceFor(name)),
@@ -143,17 +147,20 @@ class LocalPostgres extends ServerGroup {
     });
   }
 
-  /** As after a crash, nothing is written out; but no process and no shared memory stays. */
+  /**
+   * Uses an immediate shutdown. As in a crash, nothing is flushed, but no processes or shared
+   * memory are left behind.
+   */
   override kill(name: string): Promise<void> {
     return this.parts.processes.stop(name, "SIGQUIT");
   }
 
-  /** Each connection has a process of its own. */
+  /** Also pauses the backend processes, because each connection is served by a separate process. */
   override async pause(name: string): Promise<void> {
     if (!this.isRunning(name) || this.parts.processes.isPaused(name)) return;
-    // While it starts, it has none.
+    // A server that is still starting up rejects the connection, and has no client backends.
     const client = await this.#connect(name).catch(() => undefined);
-    // From here on there are no new ones.
+    // Once the postmaster is paused, no new backends are created.
     await super.pause(name);
     if (client === undefined) return;
     const { rows } = await client.query<{ pid: number }>("SELECT pid FROM pg_stat_activity");
@@ -174,14 +181,14 @@ class LocalPostgres extends ServerGroup {
 
   async promote(name: string): Promise<void> {
     if (!this.isRunning(name) || this.parts.processes.isPaused(name)) {
-      throw new StoreError("STORE_UNREACHABLE", `${name} is down or paused, and cannot take over`);
+      throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: it is down or paused`);
     }
     if (name === this.#primary) return;
     await this.#ask(name, "SELECT pg_promote()");
     this.#primary = name;
     const others = this.names.filter((other) => other !== name);
     for (const other of others) fs.writeFileSync(this.#pathOf(other, OUTDATED), "");
-    // Clients need not wait for it.
+    // Rebuild the other servers in the background; clients do not need to wait for them.
     void this.#followPrimary();
   }
 
@@ -212,7 +219,7 @@ class LocalPostgres extends ServerGroup {
     return path.join(this.parts.folder.path, name, file);
   }
 
-  /** Whether any of the files is there. */
+  /** Returns whether any of the files exists in the server's directory. */
   #has(name: string, ...files: readonly string[]): boolean {
     return files.some((file) => fs.existsSync(this.#pathOf(name, file)));
   }
@@ -222,14 +229,17 @@ class LocalPostgres extends ServerGroup {
     return `postgres://${NAME}:${this.#password}@${places.join()}/postgres`;
   }
 
-  /** As the server says in its own file. Another one may have taken the port. */
+  /**
+   * Reads the status from the server's PID file instead of connecting, because another server may
+   * be listening on the port.
+   */
   #isReady(name: string, pid: number): boolean {
     if (!this.#has(name, "data/postmaster.pid")) return false;
     const lines = fs.readFileSync(this.#pathOf(name, "data/postmaster.pid"), "utf8").split("\n");
     return lines[0] === `${pid}` && lines[7]?.trim() === "ready";
   }
 
-  /** Where a replica gets its data. */
+  /** Returns the settings that connect a replica to the primary. */
   async #sourceFor(name: string) {
     const port = await this.parts.links?.portFor(name, this.#primary);
     const place = `host=${HOST} port=${port ?? this.parts.ports.get(this.#primary)}`;
@@ -239,7 +249,10 @@ class LocalPostgres extends ServerGroup {
     };
   }
 
-  /** Lets the primary keep what this replica has not got yet. */
+  /**
+   * Creates a replication slot, so that the primary retains the WAL that this replica has not yet
+   * received.
+   */
   async #keepLogFor(name: string): Promise<void> {
     const isThere = `SELECT FROM pg_replication_slots WHERE slot_name = '${slotOf(name)}'`;
     const make = `SELECT pg_create_physical_replication_slot('${slotOf(name)}', true)`;
@@ -247,8 +260,8 @@ class LocalPostgres extends ServerGroup {
   }
 
   /**
-   * Lets servers with outdated data start again from that of the primary, as far as they can be
-   * told. Never rejects: `recover` starts again what has ended.
+   * Rebuilds every reachable server with outdated data from the primary. Never rejects: `recover`
+   * restarts any server that has exited.
    */
   #followPrimary(): Promise<unknown> {
     this.#following = this.#following.then(() => {
@@ -259,7 +272,10 @@ class LocalPostgres extends ServerGroup {
     return this.#following;
   }
 
-  /** Whether a replica follows the primary, and shows all that was written up to this place. */
+  /**
+   * Returns whether a replica is streaming from the primary and has replayed the WAL up to the
+   * given LSN.
+   */
   async #hasAll(name: string, written: string): Promise<boolean> {
     const streams = `SELECT count(*) FROM pg_stat_replication
       WHERE application_name = '${name}' AND state = 'streaming'`;
@@ -267,7 +283,7 @@ class LocalPostgres extends ServerGroup {
     return (await this.#ask(name, `SELECT pg_last_wal_replay_lsn() >= '${written}'`))[0] === true;
   }
 
-  /** Resolves with the first row. Rejects when the server does not answer. */
+  /** Runs a query and resolves to the first row. Rejects if the server does not respond. */
   async #ask(name: string, query: string): Promise<readonly unknown[]> {
     const client = await this.#connect(name);
     try {
@@ -287,12 +303,15 @@ class LocalPostgres extends ServerGroup {
   }
 }
 
-/** Names of slots have no "-". */
+/** Replication slot names cannot contain "-". */
 function slotOf(name: string): string {
   return name.replaceAll("-", "_");
 }
 
-/** Throws STORE_PROGRAM. Debian keeps them in a folder for each version, and not on the PATH. */
+/**
+ * Returns the directory of the PostgreSQL binaries, or throws STORE_PROGRAM. Debian installs them
+ * in one directory per version, which is not on the PATH.
+ */
 function programsFolder(): string {
   const versions = fs.globSync("/usr/lib/postgresql/*/bin");
   versions.sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
@@ -301,30 +320,34 @@ function programsFolder(): string {
     return ["initdb", "postgres"].every((name) => fs.existsSync(path.join(folder, name)));
   });
   if (found !== undefined) return found;
-  const cure = "install it, or put the folder of its initdb on the PATH";
-  throw new StoreError("STORE_PROGRAM", `PostgreSQL is not on this machine: ${cure}`);
+  const cure = "install it, or add the directory that contains initdb to PATH";
+  throw new StoreError("STORE_PROGRAM", `cannot find PostgreSQL on this machine; ${cure}`);
 }
 
 /**
- * Who runs the servers when we are root, whom PostgreSQL refuses. Throws STORE_PROGRAM if there is
- * nobody, or if he cannot reach the folder.
+ * Returns the user to run the servers as when this process is root, because PostgreSQL refuses to
+ * run as root. Throws STORE_PROGRAM if there is no postgres user, or if that user cannot access the
+ * directory.
  */
 function otherUser(dir: string, { warn }: LinkWorld): ServerUser {
   const refusal = "PostgreSQL refuses to run as root";
   const users = fs.readFileSync("/etc/passwd", "utf8");
   const [, name, uid, gid] = /^(_?postgres):[^:]*:(\d+):(\d+):/m.exec(users) ?? [];
   if (name === undefined) {
-    const cure = "run ringbench as another user, or add one (useradd --system postgres)";
-    throw new StoreError("STORE_PROGRAM", `${refusal}, and there is no user postgres: ${cure}`);
+    const cure = "run ringbench as another user, or create the user (useradd --system postgres)";
+    throw new StoreError(
+      "STORE_PROGRAM",
+      `${refusal}, and the user postgres does not exist; ${cure}`,
+    );
   }
   const user = { uid: Number(uid), gid: Number(gid) };
   for (let each = path.resolve(dir); each !== path.dirname(each); each = path.dirname(each)) {
     const found = fs.statSync(each, { throwIfNoEntry: false });
     if (found === undefined || found.uid === user.uid || (found.mode & 0o001) !== 0) continue;
-    const cure = "take a folder elsewhere, or let him pass (chmod o+x)";
-    const what = `${refusal}, and the user ${name} cannot go through ${each}`;
-    throw new StoreError("STORE_PROGRAM", `${what}: ${cure}`);
+    const cure = "use a different directory, or grant access (chmod o+x)";
+    const what = `${refusal}, and the user ${name} cannot traverse ${each}`;
+    throw new StoreError("STORE_PROGRAM", `${what}; ${cure}`);
   }
-  warn?.(`as root, it starts the servers of PostgreSQL as the user ${name}`);
+  warn?.(`running as root, so the PostgreSQL servers are started as the user ${name}`);
   return user;
 }

@@ -1,10 +1,11 @@
-// A Redis Cluster on this machine: `redis-1` and the next are its primaries, which share the keys,
-// and the others copy them in turn. A replica takes over by itself once most primaries agree that
-// its own is lost, and `promote` makes it do so at once.
+// Runs a Redis Cluster on this machine. The first servers (`redis-1`, ...) are primaries, which
+// divide the keys among them; the rest are replicas, assigned to the primaries round-robin. A
+// replica fails over automatically once a majority of the primaries agree that its primary is down;
+// `promote` forces an immediate failover.
 //
-// A new cluster is formed in these steps.
-//  1. Each primary gets its share of the slots, and all servers meet the first one.
-//  2. The others are told whom to copy, as soon as they know it.
+// A new cluster is formed in two steps:
+//  1. Each primary is assigned its range of slots, and the first server meets all the others.
+//  2. Each replica is assigned its primary, as soon as it has learned of that primary.
 
 import type { LinkWorld } from "../../faults/server-links.ts";
 import { StoreError } from "../../system/store-error.ts";
@@ -18,15 +19,15 @@ import {
 
 const ASK_EVERY_MS = 50;
 const SLOTS = 16_384;
-/** A primary that is silent for so long is taken for lost. The default of Redis is 15 s. */
+/** A primary that does not respond for this long is considered down. The Redis default is 15 s. */
 const LOST_AFTER_MS = 2000;
 
 interface LocalClusterOptions extends LocalOptions {
-  /** Primaries: 3 or more, since most of them must agree that one is lost. */
+  /** The number of primaries: at least 3, because a majority must agree that a primary is down. */
   readonly nodes: number;
-  /** Replicas of each. */
+  /** The number of replicas per primary. */
   readonly replicas: number;
-  /** What an acknowledged write survives on each server; the default is `os`. */
+  /** The durability of an acknowledged write on each server. Default: `os`. */
   readonly durability?: keyof typeof REDIS_LOGS;
 }
 
@@ -58,7 +59,7 @@ class LocalRedisCluster extends ServerGroup {
     this.#log = log;
   }
 
-  /** Any server tells clients of the others. */
+  /** The address of any reachable server; clients discover the other servers from it. */
   get address(): string {
     const name = this.names.find((each) => this.isInReach(each)) ?? this.names[0]!;
     return `redis-cluster://${this.hostOf(name)}:${this.#portOf(name)}`;
@@ -70,10 +71,11 @@ class LocalRedisCluster extends ServerGroup {
     const cluster = [
       ...["--cluster-enabled", "yes", "--cluster-port", `${peerPorts.get(name)}`],
       ...["--cluster-node-timeout", `${LOST_AFTER_MS}`],
-      // Else a primary that has lost its replicas would get one of another.
+      // Otherwise a primary that has lost its replicas would be given a replica of another primary.
       ...["--cluster-allow-replica-migration", "no"],
     ];
-    // Else it takes no clients from elsewhere without a password, and they are elsewhere.
+    // Protected mode rejects non-loopback clients without a password, and with a separate network
+    // all clients are non-loopback.
     const isOpen = network === undefined ? [] : ["--protected-mode", "no"];
     const settings = [...this.#log, ...cluster, ...isOpen];
     const { command, answers } = redisStart(this.#portOf(name), settings, this.hostOf(name));
@@ -85,9 +87,9 @@ class LocalRedisCluster extends ServerGroup {
 
   async promote(name: string): Promise<void> {
     if (!this.isInReach(name)) {
-      throw new StoreError("STORE_UNREACHABLE", `${name} is down or paused, and cannot take over`);
+      throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: it is down or paused`);
     }
-    // A primary refuses, which changes nothing.
+    // If the server is already a primary, it rejects the command, which is harmless.
     await this.#ask(name, "CLUSTER FAILOVER TAKEOVER");
   }
 
@@ -108,7 +110,10 @@ class LocalRedisCluster extends ServerGroup {
     return askRedis(this.#portOf(name), command, this.hostOf(name));
   }
 
-  /** Step 1. What was done before, by a start that was interrupted, is refused and stays. */
+  /**
+   * Step 1. Commands that an interrupted earlier startup already applied are rejected, and their
+   * effects remain.
+   */
   async #form(): Promise<void> {
     const firstOf = (primary: number) => Math.round((primary * SLOTS) / this.#primaries);
     for (const [i, name] of this.names.entries()) {
@@ -121,7 +126,10 @@ class LocalRedisCluster extends ServerGroup {
     }
   }
 
-  /** Whether all know who copies whom, and each replica has what its primary had written. */
+  /**
+   * Returns whether every server knows all the replicas, and each replica has caught up with its
+   * primary.
+   */
   async #isWhole(): Promise<boolean> {
     const before = await this.#states();
     const written = new Map(
@@ -143,7 +151,10 @@ class LocalRedisCluster extends ServerGroup {
     });
   }
 
-  /** Step 2. Those that do not know their primary yet refuse, and so do those that have slots. */
+  /**
+   * Step 2. A server rejects the command if it has not yet learned of its primary, or if it owns
+   * slots.
+   */
   async #tellRoles(): Promise<void> {
     const ids = await Promise.all(
       this.names.slice(0, this.#primaries).map((name) => this.#ask(name, "CLUSTER MYID")),
@@ -168,8 +179,8 @@ class LocalRedisCluster extends ServerGroup {
 
 interface ServerState {
   readonly port: number;
-  /** Empty when the server does not answer. */
+  /** The INFO and CLUSTER INFO fields; empty if the server does not respond. */
   readonly facts: ReadonlyMap<string, string>;
-  /** Replicas in the whole cluster that this server takes for healthy. */
+  /** The number of replicas in the cluster that this server considers healthy. */
   readonly replicasKnown: number;
 }

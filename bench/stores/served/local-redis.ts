@@ -1,8 +1,9 @@
-// Redis on this machine: a primary, and replicas that follow it. Nothing watches them, so that a
-// replica takes over only when `promote` says so, as an operator would.
+// Runs Redis on this machine: a primary and its replicas. There is no automatic failover: a replica
+// becomes the primary only through `promote`, as if an operator had promoted it.
 //
-// A server that is down, paused or cut off cannot be told whom to follow. It learns of its new
-// primary when it is back; a primary that was cut off takes writes until then, and loses them.
+// A server that is down, paused or partitioned cannot be reconfigured, so it is pointed at the new
+// primary when it returns. A partitioned old primary keeps accepting writes until then, and loses
+// them.
 
 import net from "node:net";
 import type { Durability } from "../../../engines/engine.ts";
@@ -20,14 +21,15 @@ const ASK_EVERY_MS = 20;
 
 export const REDIS_LOGS: Readonly<Record<Exclude<Durability, "sync">, readonly string[]>> = {
   memory: ["--appendonly", "no"],
-  // With everysec it may answer before it has handed over what it writes.
+  // Not `everysec`, with which Redis may reply before it has passed the write to the operating
+  // system.
   os: ["--appendonly", "yes", "--appendfsync", "no"],
   group: ["--appendonly", "yes", "--appendfsync", "always"],
 };
 
 interface LocalRedisOptions extends LocalOptions {
   readonly replicas: number;
-  /** What an acknowledged write survives on each server; the default is `os`. */
+  /** The durability of an acknowledged write on each server. Default: `os`. */
   readonly durability?: keyof typeof REDIS_LOGS;
 }
 
@@ -76,7 +78,7 @@ class LocalRedis extends ServerGroup {
 
   async promote(name: string): Promise<void> {
     if (!this.isRunning(name) || this.parts.processes.isPaused(name)) {
-      throw new StoreError("STORE_UNREACHABLE", `${name} is down or paused, and cannot take over`);
+      throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: it is down or paused`);
     }
     this.#primary = name;
     await askRedis(this.#portOf(name), "REPLICAOF NO ONE");
@@ -84,7 +86,7 @@ class LocalRedis extends ServerGroup {
   }
 
   async recover(): Promise<void> {
-    // The primary first, since replicas that do not find it wait before they try again.
+    // Recover the primary first, because a replica that cannot reach it waits before retrying.
     const others = this.names.filter((name) => name !== this.#primary);
     await this.bringBack(this.#primary);
     await Promise.all(others.map((name) => this.bringBack(name)));
@@ -101,7 +103,10 @@ class LocalRedis extends ServerGroup {
     return this.parts.ports.get(name)!;
   }
 
-  /** Whether a replica follows the primary, and has all that was written up to this offset. */
+  /**
+   * Returns whether a replica is connected to the primary and has replicated up to the given
+   * offset.
+   */
   async #hasAll(name: string, written: number): Promise<boolean> {
     const port = this.#portOf(name);
     const own = await factsOf(port);
@@ -111,27 +116,27 @@ class LocalRedis extends ServerGroup {
     return known.some((fact) => fact.includes(`port=${port},state=online`));
   }
 
-  /** The host and port at which a replica reaches the primary. */
+  /** Returns the host and port at which a replica reaches the primary. */
   async #primaryFor(name: string): Promise<string> {
     const port = await this.parts.links?.portFor(name, this.#primary);
     return `${HOST} ${port ?? this.#portOf(this.#primary)}`;
   }
 
-  /** Tells a server whom it follows, if it can be told. */
+  /** Makes a server replicate from the current primary, if the server is reachable. */
   async #tellRole(name: string): Promise<void> {
     if (name === this.#primary || !this.isInReach(name)) return;
     await askRedis(this.#portOf(name), `REPLICAOF ${await this.#primaryFor(name)}`);
   }
 }
 
-/** How a server is started in its own folder. */
+/** Returns the command and the readiness check for a server that runs in its own directory. */
 export function redisStart(port: number, settings: readonly string[], host = HOST) {
   const place = ["--bind", host, "--port", `${port}`, "--dir", "."];
-  // Else a replica waits five seconds for others that may want the same copy.
+  // By default, the primary delays a full sync by five seconds in case more replicas request one.
   const copies = ["--save", "", "--repl-diskless-sync-delay", "0"];
   return {
     command: ["redis-server", ...place, ...copies, ...settings],
-    // Another server may have taken the port.
+    // Check the process ID, because another server may be listening on the port.
     answers: async (pid: number) => {
       const facts = factsIn(await askRedis(port, "INFO", host));
       return facts.get("process_id") === `${pid}` && facts.get("loading") === "0";
@@ -139,18 +144,18 @@ export function redisStart(port: number, settings: readonly string[], host = HOS
   };
 }
 
-/** What the server says of itself; empty when it does not answer. */
+/** Returns the server's INFO fields, or an empty map if it does not respond. */
 async function factsOf(port: number): Promise<ReadonlyMap<string, string>> {
   return factsIn(await askRedis(port, "INFO"));
 }
 
-/** The facts in an answer to INFO. */
+/** Parses a reply to INFO into its fields. */
 export function factsIn(answer: string): ReadonlyMap<string, string> {
   const facts = answer.matchAll(/^(\w+):(.*)\r$/gm);
   return new Map([...facts].map(([, name, value]) => [name!, value!]));
 }
 
-/** Sends one command or more, and resolves with the answer as it is; with "" when there is none. */
+/** Sends one or more commands and resolves to the raw reply, or to "" if there is no reply. */
 export function askRedis(port: number, command: string, host = HOST): Promise<string> {
   return new Promise((resolve) => {
     let answer = "";
@@ -161,7 +166,7 @@ export function askRedis(port: number, command: string, host = HOST): Promise<st
     });
     socket.on("error", () => {});
     socket.on("close", () => resolve(answer));
-    // The server closes the connection after its answer.
+    // QUIT makes the server close the connection after it has replied.
     socket.write(`${command}\r\nQUIT\r\n`);
   });
 }

@@ -1,6 +1,6 @@
-// Starts the servers of stores from the programs on this machine, to measure them or to hurt them.
-// Here is what they have in common; each kind of store has a file that knows its programs
-// (local-redis.ts, local-etcd.ts).
+// Starts store servers from the binaries installed on this machine, for benchmarks and fault
+// injection. This file contains the shared code; each kind of store has its own file
+// (local-redis.ts, local-etcd.ts, ...).
 
 import assert from "node:assert";
 import { HOST } from "../../faults/free-ports.ts";
@@ -11,44 +11,49 @@ import { type PortBlock, takePorts, takePortsAgain } from "./port-block.ts";
 import { ServerFolder } from "./server-folder.ts";
 import { ServerProcesses } from "./server-processes.ts";
 
-/** The servers of one store, named like `redis-1`. Faults reach them by their names. */
+/** The servers of one store, with names like `redis-1`. Faults target a server by its name. */
 export interface LocalServers {
-  /** For `--store`. It is another one after `promote`. */
+  /** The address to pass to `--store`. It changes after `promote`. */
   readonly address: string;
   readonly names: readonly string[];
   isRunning(name: string): boolean;
-  /** Ends the server at once, as `kill -9` does. Resolves when it has ended. */
+  /** Kills the server immediately, like `kill -9`. Resolves when it has exited. */
   kill(name: string): Promise<void>;
-  /** Starts a server again that has ended; one that runs is shut down in order before. */
+  /** Restarts a server. If it is still running, it is first shut down gracefully. */
   restart(name: string): Promise<void>;
-  /** The server does nothing until `goOn`, and its connections stay open. */
+  /** Suspends the server until `goOn` is called. Its connections stay open. */
   pause(name: string): Promise<void>;
   goOn(name: string): Promise<void>;
   /**
-   * Nothing passes between this server and the others until `heal`, and no connection closes.
-   * Clients still reach it. Only for servers that were started with `canCut`.
+   * Partitions this server from the other servers until `heal` is called, without closing any
+   * connection. Clients can still reach it. Requires that the servers were started with `canCut`.
    */
   cut(name: string): Promise<void>;
   heal(name: string): Promise<void>;
-  /** Makes this server the primary, or leader. The others follow it once they can be told. */
+  /**
+   * Makes this server the primary or leader. The other servers follow it once they are reachable.
+   */
   promote(name: string): Promise<void>;
-  /** Undoes all faults but `promote`. Resolves when every server has all data. */
+  /** Undoes all faults except `promote`. Resolves when every server has caught up. */
   recover(): Promise<void>;
-  /** Says so if the system has ended a server for its limit of memory. */
+  /**
+   * Returns an explanation if the operating system has killed a server for exceeding its memory
+   * limit.
+   */
   whyKilled(): string | undefined;
-  /** Ends all servers, and removes their data unless it is to be kept. */
+  /** Stops all servers, and removes their data unless `keeps` is set. */
   close(): Promise<void>;
 }
 
 export interface LocalOptions {
   /**
-   * Whether links can be cut. All that servers send each other then passes through this process,
-   * or through a network of their own, which costs time. Default: false.
+   * Whether the links between servers can be cut. All traffic between servers then passes through
+   * this process or through a separate virtual network, which adds latency. Default: false.
    */
   readonly canCut?: boolean;
-  /** Whether the data stays after `close`. Default: false. */
+  /** Whether to keep the data after `close`. Default: false. */
   readonly keeps?: boolean;
-  /** Limit for the memory of each server, with the page cache of its files. Default: none. */
+  /** The memory limit of each server, including the page cache for its files. Default: no limit. */
   readonly memoryBytes?: number | undefined;
 }
 
@@ -56,36 +61,39 @@ interface ServerParts {
   readonly folder: ServerFolder;
   readonly processes: ServerProcesses;
   readonly block: PortBlock;
-  /** Where clients reach each server. */
+  /** The client port of each server. */
   readonly ports: ReadonlyMap<string, number>;
-  /** Where the other servers reach it, which may be the same port. */
+  /** The port on which each server accepts its peers, which may be the same as the client port. */
   readonly peerPorts: ReadonlyMap<string, number>;
-  /** Undefined if servers reach each other directly. */
+  /** Undefined if the servers connect to each other directly. */
   readonly links: ServerLinks | undefined;
-  /** Undefined if all servers are at the address of this machine. */
+  /** Undefined unless the servers run in a separate virtual network. */
   readonly network: ServerNetwork | undefined;
 }
 
 interface ServersShape extends LocalOptions {
   readonly names: readonly string[];
   /**
-   * Whether a server listens for others at a port of its own. Such servers write these ports into
-   * their data, so that they need the same ones again.
+   * Whether each server listens for its peers on a separate port. Such servers store these ports in
+   * their data, so they need the same ports when the data is reused.
    */
   readonly hasPeerPorts: boolean;
   /**
-   * Whether a server has one address for all others. Links are then cut in a network of their own,
-   * since no proxy can stand between two servers. Default: false.
+   * Whether each server advertises a single address to all its peers. No proxy can then be placed
+   * between two servers, so links are cut in a separate virtual network. Default: false.
    */
   readonly hasOneAddress?: boolean;
-  /** What tells their data from that of others with the same names. Default: nothing. */
+  /**
+   * Describes the topology, to distinguish the data from that of another group with the same server
+   * names. Optional.
+   */
   readonly layout?: string;
 }
 
 /**
- * Resolves when all servers serve and have all data.
+ * Starts the servers, and resolves when all of them serve requests and have caught up.
  *
- * Rejects with STORE_PROGRAM if one does not start, and with the errors of `ServerFolder`.
+ * Rejects with STORE_PROGRAM if a server fails to start, and with the errors of `ServerFolder`.
  */
 export async function startServers<T extends ServerGroup>(
   dir: string,
@@ -121,7 +129,9 @@ export async function startServers<T extends ServerGroup>(
   }
 }
 
-/** Data that was kept gets its ports again. */
+/**
+ * Reserves ports and records them in the directory, so that kept data gets the same ports again.
+ */
 async function lastingPorts(folder: ServerFolder, count: number): Promise<PortBlock> {
   const before = folder.readPorts();
   if (before === undefined) {
@@ -131,8 +141,11 @@ async function lastingPorts(folder: ServerFolder, count: number): Promise<PortBl
   }
   const block = await takePortsAgain(before);
   if (block !== undefined) return block;
-  const what = `the servers of ${folder.path} need the ports ${before.join(", ")}`;
-  throw new StoreError("STORE_PROGRAM", `${what}, and some are taken: end what listens there`);
+  const what = `the servers in ${folder.path} require the ports ${before.join(", ")}`;
+  throw new StoreError(
+    "STORE_PROGRAM",
+    `${what}, but some are in use; stop the processes that listen on them`,
+  );
 }
 
 export abstract class ServerGroup implements LocalServers {
@@ -153,7 +166,7 @@ export abstract class ServerGroup implements LocalServers {
     return this.parts.processes.isRunning(name);
   }
 
-  /** Whether it runs, is not paused, and has its links. */
+  /** Returns whether the server is running, and is neither paused nor partitioned. */
   protected isInReach(name: string): boolean {
     const { processes } = this.parts;
     return processes.isRunning(name) && !processes.isPaused(name) && !this.#cuts?.isCut(name);
@@ -163,7 +176,7 @@ export abstract class ServerGroup implements LocalServers {
     return this.parts.network?.hostOf(name) ?? HOST;
   }
 
-  /** What cuts servers off. */
+  /** The mechanism that partitions servers, if there is one. */
   get #cuts(): ServerLinks | ServerNetwork | undefined {
     return this.parts.links ?? this.parts.network;
   }
@@ -181,7 +194,7 @@ export abstract class ServerGroup implements LocalServers {
   }
 
   async cut(name: string): Promise<void> {
-    assert(this.#cuts !== undefined, "links are cut only with `canCut`");
+    assert(this.#cuts !== undefined, "cutting links requires the `canCut` option");
     await this.#cuts.cut(name);
   }
 

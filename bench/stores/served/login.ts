@@ -1,22 +1,22 @@
-// What the address of a store says beside its place.
+// Parses the credentials and the database name in a store address.
 
 import { StoreError } from "../../system/store-error.ts";
 
 export interface Login {
-  /** Both are empty when the address names nobody. */
+  /** The name and the password are empty if the address has no credentials. */
   readonly name: string;
   readonly password: string;
-  /** After HOST:PORT/, for stores that have several. */
+  /** The path after HOST:PORT/, for stores that have several databases. */
   readonly database: string;
 }
 
-/** @throws StoreError STORE_ADDRESS, without the password */
+/** @throws StoreError STORE_ADDRESS, with a message that does not contain the password */
 export function loginOf({ username, password, pathname, host }: URL): Login {
   try {
     const parts = [username, password, pathname.slice(1)].map(decodeURIComponent);
     return { name: parts[0]!, password: parts[1]!, database: parts[2]! };
   } catch {
-    const cure = "write % as %25 in the name, the password and the database";
-    throw new StoreError("STORE_ADDRESS", `the address of ${host} cannot be read: ${cure}`);
+    const cure = "write % as %25 in the user name, password and database name";
+    throw new StoreError("STORE_ADDRESS", `cannot parse the address of ${host}; ${cure}`);
   }
 }

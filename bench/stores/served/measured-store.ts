@@ -1,4 +1,4 @@
-// Measures a store that people run.
+// Wraps a connection to an external database server as a store module that can be benchmarked.
 
 import type { Capabilities } from "../../../engines/engine.ts";
 import type { OtherMeasured, StoreModule } from "../../measure/store.ts";
@@ -6,17 +6,26 @@ import type { StalenessOracle } from "../../staleness/oracle.ts";
 import { measuredElsewhere } from "../measured-elsewhere.ts";
 import type { ServedStore, StoreUse } from "./served-store.ts";
 
-/** Redis takes 512 MiB; the others less, and all more than a workload has. */
+/**
+ * Redis accepts values of up to 512 MiB. The other stores accept less, but still more than a
+ * workload writes.
+ */
 export const VALUE_BYTES_MAX = 8 * 2 ** 20;
 
 interface AskedStore extends Pick<ServedStore, "clients"> {
   /** Detects stale reads. */
   readonly oracle?: StalenessOracle;
-  /** Whether somebody else has loaded it, so that it is known to take writes. Default: false. */
+  /**
+   * Whether the store has already been loaded elsewhere, which proves that it accepts writes.
+   * Default: false.
+   */
   readonly isLoaded?: boolean;
 }
 
-/** Other clients than the store's own can be measured, if it may move to another server. */
+/**
+ * The last parameter can replace the store's own clients, for example with clients that follow a
+ * failover to another server.
+ */
 export function servedModule(
   name: string,
   store: ServedStore,

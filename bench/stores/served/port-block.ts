@@ -1,5 +1,6 @@
-// Ports for servers that end and come back. Meanwhile their ports look free, so that each group of
-// servers takes a block of ports for itself, by a lock that ends with its process.
+// Reserves ports for servers that are stopped and restarted. The port of a stopped server appears
+// to be free, so each group of servers reserves a block of ports with a lock, which is released
+// when the process exits.
 
 import path from "node:path";
 import { EngineError } from "../../../engines/errors.ts";
@@ -7,17 +8,20 @@ import type { FolderLock } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { freePorts, PORTS_DIR, takenPorts } from "../../faults/free-ports.ts";
 
-/** `cluster up` and experiments use those below. */
+/** `cluster up` and experiments use the ports below this one. */
 const FIRST = 7401;
 const BLOCK_PORTS = 20;
 
 export interface PortBlock {
   readonly ports: readonly number[];
-  /** Lets others have the ports. */
+  /** Releases the reservation. */
   readonly release: () => void;
 }
 
-/** Rejects with ClusterError CLUSTER_SETTINGS when no ports are free. */
+/**
+ * Reserves a block with the given number of free ports. Rejects with ClusterError CLUSTER_SETTINGS
+ * if no ports are free.
+ */
 export async function takePorts(count: number): Promise<PortBlock> {
   for (let first = FIRST; ; first += BLOCK_PORTS) {
     const lock = lockBlock(first);
@@ -28,7 +32,10 @@ export async function takePorts(count: number): Promise<PortBlock> {
   }
 }
 
-/** Takes the ports of an earlier block again. Resolves to undefined if others have one of them. */
+/**
+ * Reserves the ports of an earlier block again. Resolves to undefined if any of them is reserved or
+ * in use.
+ */
 export async function takePortsAgain(ports: readonly number[]): Promise<PortBlock | undefined> {
   const lock = lockBlock(ports[0]! - ((ports[0]! - FIRST) % BLOCK_PORTS));
   if (lock === undefined) return undefined;
@@ -37,7 +44,7 @@ export async function takePortsAgain(ports: readonly number[]): Promise<PortBloc
   return undefined;
 }
 
-/** Undefined if another group has the block. */
+/** Returns undefined if another group holds the lock on the block. */
 function lockBlock(first: number): FolderLock | undefined {
   try {
     const dir = path.join(PORTS_DIR, `${first}`);
@@ -45,7 +52,7 @@ function lockBlock(first: number): FolderLock | undefined {
     return nodeFileSystem.lockSync(dir);
   } catch (error) {
     if (error instanceof EngineError && error.code === "ENGINE_LOCKED") return undefined;
-    // File systems without locks must not prevent a start.
+    // A file system that does not support locks must not prevent the servers from starting.
     return { release: () => {} };
   }
 }

@@ -1,7 +1,8 @@
-// Connections to the servers of PostgreSQL that an address names: to the primary, or to replicas.
+// Connections to the PostgreSQL servers listed in an address: the primary and its replicas.
 //
-// Only the servers themselves know who is the primary. They are asked in turn, once for all
-// connections that look for it, and again when it is gone. So clients find who takes over.
+// The address does not say which server is the primary, so the servers are queried one by one. All
+// connections share one such search, which is repeated when the primary is lost. This is how
+// clients follow a failover.
 
 import type { Client } from "pg";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
@@ -11,9 +12,9 @@ import { MEMBERS } from "./served-store.ts";
 
 const PORT = 5432;
 const CONNECT_MS_MAX = 5000;
-/** A commit may wait for a standby that is away, without an end. */
+/** Without a timeout, a commit could wait forever for a standby that is down. */
 const ANSWER_MS_MAX = 10_000;
-/** For so long, nobody looks for a primary again that was not there. */
+/** After a failed search for the primary, the next search starts no earlier than this. */
 const SEARCH_EVERY_MS = 50;
 
 interface Server {
@@ -26,21 +27,21 @@ interface Opened {
   readonly client: Client;
   readonly place: string;
   readonly isReplica: boolean;
-  /** The process of the server that serves it. */
+  /** The PID of the backend process that serves the connection. */
   readonly process: number;
 }
 
 export class Servers {
   readonly #all: readonly Server[];
-  /** The synchronous_commit of all connections. */
+  /** The synchronous_commit setting of all connections. */
   readonly #write: string;
-  /** Where the table is, if not where the server would put it. */
+  /** The schema of the table, or null for the server's default. */
   readonly #schema: string | null;
-  /** Whether the login must be tied to the certificate of the server. */
+  /** Whether authentication must use channel binding, which ties it to the server's certificate. */
   readonly #mustBind: boolean;
-  /** Whether connections take a request before the one before it is answered. */
+  /** Whether a connection can send a request before the previous response has arrived. */
   readonly pipelines: boolean;
-  /** As far as is known. */
+  /** The last known primary. */
   #primary: Server;
   #search: Promise<Server> | undefined;
   #searchAgainMs = 0;
@@ -60,7 +61,7 @@ export class Servers {
       enableChannelBinding: (binding ?? "disable") !== "disable",
       connectionTimeoutMillis: CONNECT_MS_MAX,
       query_timeout: ANSWER_MS_MAX,
-      // More clients than connections send on without waiting for the answers of others.
+      // When clients share a connection, each can send without waiting for the others' responses.
       pipeline: true,
     };
     const others = address.searchParams.get(MEMBERS)?.split(",") ?? [];
@@ -72,12 +73,12 @@ export class Servers {
       return { place: `${hostname}:${port}`, newClient };
     });
     this.#primary = this.#all[0]!;
-    // Older drivers do not know the setting.
+    // Older versions of the driver ignore the `pipeline` setting.
     this.pipelines = this.#primary.newClient().pipeline === true;
     this.#write = write;
   }
 
-  /** Those that are not the primary. */
+  /** All servers except the last known primary. */
   get replicas(): readonly Server[] {
     return this.#all.filter((server) => server !== this.#primary);
   }
@@ -96,7 +97,7 @@ export class Servers {
       opened.client.end(() => {});
       throw this.#noPrimary();
     } catch (error) {
-      // Somebody else may have found the next one meanwhile.
+      // Allow a new search immediately, unless another connection has already started one.
       if (this.#search === search) this.#searchAgainMs = 0;
       throw error;
     }
@@ -120,10 +121,10 @@ export class Servers {
   }
 
   /**
-   * Opens a connection to one of the replicas, or to the primary while none answers. Rejects with
-   * StoreError.
+   * Opens a connection to one of the replicas, or to the primary if no replica responds. Rejects
+   * with StoreError.
    *
-   * @param turn counts the connections, which are spread over all replicas
+   * @param turn the index of the connection, used to spread connections over the replicas
    */
   async openReplica(turn: number): Promise<Opened> {
     const { replicas } = this;
@@ -131,42 +132,50 @@ export class Servers {
     for (const server of [...replicas.slice(first), ...replicas.slice(0, first)]) {
       const opened = await this.#open(server).catch(() => undefined);
       if (opened?.isReplica) return opened;
-      // An old primary, which does not know yet that another one took over.
+      // This is an old primary that has not yet been demoted after a failover.
       opened?.client.end(() => {});
     }
     return this.openPrimary();
   }
 
   /**
-   * Rejects with STORE_UNSUPPORTED if another connection is served by the process of this one: then
-   * a pooler shares it out, and the settings and statements of a connection are those of the last.
+   * Rejects with STORE_UNSUPPORTED if a second connection is served by the same backend process as
+   * `first`. That indicates a connection pooler, behind which connections overwrite each other's
+   * settings and prepared statements.
    */
   async refusePooler(first: Connection): Promise<void> {
     const { client, place, process } = await this.openPrimary();
     await client.end();
     if (process !== first.process) return;
-    throw new StoreError("STORE_UNSUPPORTED", `${place} is a pooler of connections; ${POOLER}`);
+    throw new StoreError("STORE_UNSUPPORTED", `${place} is a connection pooler; ${POOLER}`);
   }
 
-  /** Rejects with STORE_LEVEL if the address names no replicas, and if one does not answer. */
+  /**
+   * Rejects with STORE_LEVEL if the address lists no replicas or lists another primary. Also
+   * rejects if a replica does not respond.
+   */
   async checkReplicas(): Promise<void> {
     const { place: primary } = this.#primary;
     if (this.replicas.length === 0) {
-      const cure = "start some, and name them too, as in postgres://PRIMARY:5432,REPLICA:5432/";
-      throw new StoreError("STORE_LEVEL", `the address names no replica of ${primary}: ${cure}`);
+      const cure =
+        "start a replica and add it to the address, as in postgres://PRIMARY:5432,REPLICA:5432/";
+      throw new StoreError("STORE_LEVEL", `the address lists no replica of ${primary}; ${cure}`);
     }
     for (const server of this.replicas) {
       const { client, place, isReplica } = await this.#open(server);
       client.end(() => {});
       if (isReplica) continue;
-      throw new StoreError("STORE_LEVEL", `${place} is no replica of ${primary}: leave it out`);
+      throw new StoreError(
+        "STORE_LEVEL",
+        `${place} is not a replica of ${primary}; remove it from the address`,
+      );
     }
   }
 
   /** Rejects with StoreError. */
   async #open({ place, newClient }: Server): Promise<Opened> {
     const client = newClient();
-    // Who asks gets the error.
+    // Errors are reported through the failing request, so the event can be ignored.
     client.on("error", () => {});
     let isBound = false;
     client.connection.on("authenticationSASL", ({ mechanisms }: Offer) => {
@@ -189,16 +198,16 @@ export class Servers {
   #noPrimary(): StoreError {
     const places = this.#all.map(({ place }) => place).join(", ");
     if (this.#all.length === 1) {
-      const what = `${places} is a standby and takes no writes`;
-      return new StoreError("STORE_READ_ONLY", `${what}: give the address of its primary`);
+      const what = `${places} is a standby and does not accept writes`;
+      return new StoreError("STORE_READ_ONLY", `${what}; use the address of its primary`);
     }
-    // One of them may take over soon, so that this does not end a run.
-    const cure = "name their primary too, or promote one";
-    return new StoreError("STORE_UNREACHABLE", `${places} are standbys, without writes: ${cure}`);
+    // A standby may be promoted soon, so use an error code that does not abort the run.
+    const cure = "add their primary to the address, or promote one of them";
+    return new StoreError("STORE_UNREACHABLE", `${places} are all read-only standbys; ${cure}`);
   }
 }
 
-/** The ways to log in that a server offers. */
+/** The SASL authentication mechanisms that a server offers. */
 interface Offer {
   readonly mechanisms: readonly string[];
 }
@@ -207,7 +216,9 @@ const SETUP = `SELECT set_config('synchronous_commit', $1, false), pg_is_in_reco
   pg_backend_pid(),
   set_config('search_path', coalesce(quote_ident($2), current_setting('search_path')), false)`;
 
-/** Each of the parameters may ask for TLS, and none takes it back. */
+/**
+ * Returns whether to use TLS. Any one of these parameters enables it, even if another disables it.
+ */
 function isSecured({ searchParams }: URL): boolean {
   const ssl = searchParams.get("ssl") ?? "false";
   const isAsked = ["true", "1"].includes(ssl) || searchParams.has("sslrootcert");
@@ -215,19 +226,21 @@ function isSecured({ searchParams }: URL): boolean {
 }
 
 function noBinding(place: string): StoreError {
-  const cure = "ask for TLS too (sslmode=require), or leave channel_binding out";
-  return new StoreError("STORE_PASSWORD", `${place} offers no channel binding: ${cure}`);
+  const cure = "enable TLS (sslmode=require), or remove channel_binding from the address";
+  return new StoreError("STORE_PASSWORD", `${place} does not offer channel binding; ${cure}`);
 }
 
 interface Statement {
-  /** Under which the server keeps its plan; without a name it keeps none. */
+  /**
+   * The name of the prepared statement. The server does not cache the plan of an unnamed statement.
+   */
   readonly name?: string;
   readonly text: string;
 }
 
 export type Row = readonly unknown[];
 
-/** One connection, which is opened again when it was lost and somebody asks. */
+/** A connection that reconnects on the next request after it has been lost. */
 export class Connection {
   readonly #open: () => Promise<Opened>;
   #place = "";
@@ -239,12 +252,12 @@ export class Connection {
     this.#open = open;
   }
 
-  /** The server that it goes to, or went to last. */
+  /** The HOST:PORT of the current server, or of the most recent one. */
   get place(): string {
     return this.#place;
   }
 
-  /** The process of the server that serves it, or served it last. */
+  /** The PID of the current backend process, or of the most recent one. */
   get process(): number {
     return this.#process;
   }
@@ -267,7 +280,7 @@ export class Connection {
     return this.#opening;
   }
 
-  /** Resolves to what `read` makes of the rows. Rejects with StoreError. */
+  /** Runs a statement and resolves to the rows as converted by `read`. Rejects with StoreError. */
   ask<T>(statement: Statement, values: unknown[], read: (rows: readonly Row[]) => T): Promise<T> {
     const client = this.#client;
     if (client === undefined) return this.open().then(() => this.ask(statement, values, read));
@@ -279,7 +292,7 @@ export class Connection {
           return;
         }
         const told = storeError(error, this.place);
-        // The server says that it ends before the connection does.
+        // The server reports its shutdown before the socket closes, so drop the client now.
         if (told.code === "STORE_LOST" && this.#client === client) this.#client = undefined;
         reject(told);
       });
@@ -296,41 +309,52 @@ export async function closeAll(connections: ReadonlySet<Connection>): Promise<vo
   await Promise.all([...connections].map((each) => each.close()));
 }
 
-const PASSWORD = "give name and password as postgres://NAME:PASSWORD@HOST:PORT/DATABASE";
-const ENTRY = "let this user in (pg_hba.conf), or try ?sslmode=require after the address";
-const AUTHORITY = "set NODE_EXTRA_CA_CERTS to the file of its authority, or use the name in it";
-const ADDRESS = "check the address, and start the store";
-const POOLER = "name the server itself, since a pooler forgets what commits are to wait for";
-const WRITABLE = "give the address of its primary, or set default_transaction_read_only off";
+const PASSWORD =
+  "specify the user name and password as postgres://NAME:PASSWORD@HOST:PORT/DATABASE";
+const ENTRY = "allow this user in pg_hba.conf, or try appending ?sslmode=require to the address";
+const AUTHORITY =
+  "set NODE_EXTRA_CA_CERTS to the CA certificate file, or use the " +
+  "host name that is in the certificate";
+const ADDRESS = "check the address and that the store is running";
+const POOLER =
+  "connect to the server directly, because a pooler does not preserve synchronous_commit";
+const WRITABLE = "use the address of the primary, or set default_transaction_read_only to off";
 
-/** By the code, or else the message, of the server, of Node or of the driver; and the cure. */
+/**
+ * Maps errors from the server, Node and the driver to an error code and advice. The patterns are
+ * matched against "CODE MESSAGE", and the first match wins.
+ */
 const FAILURES: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
   [/^28000 no PostgreSQL user name/, "STORE_PASSWORD", PASSWORD],
   [/^28000/, "STORE_PASSWORD", ENTRY],
   [/^28P01|client password/, "STORE_PASSWORD", PASSWORD],
-  [/^42501/, "STORE_PASSWORD", "let this user create tables there"],
+  [/^42501/, "STORE_PASSWORD", "grant this user permission to create tables there"],
   [/^25006/, "STORE_READ_ONLY", WRITABLE],
   [/^(42P05|26000)/, "STORE_UNSUPPORTED", POOLER],
-  [/^53100/, "STORE_FULL", "make room on its disk"],
-  [/^53300/, "STORE_REFUSED", "end other connections, or raise max_connections"],
-  [/^3D000/, "STORE_REFUSED", "create it, or name another after HOST:PORT/"],
-  [/^3F000/, "STORE_REFUSED", "create the schema of the address, or name another"],
-  [/support SSL/, "STORE_CERTIFICATE", "leave sslmode out, or let it have a certificate"],
+  [/^53100/, "STORE_FULL", "free up disk space on the server"],
+  [/^53300/, "STORE_REFUSED", "close other connections, or raise max_connections"],
+  [/^3D000/, "STORE_REFUSED", "create the database, or specify another one after HOST:PORT/"],
+  [/^3F000/, "STORE_REFUSED", "create the schema named in the address, or specify another one"],
+  [
+    /support SSL/,
+    "STORE_CERTIFICATE",
+    "remove sslmode from the address, or configure a certificate on the server",
+  ],
   [/^\S*CERT|^UNABLE_TO|^ERR_(TLS|SSL)/, "STORE_CERTIFICATE", AUTHORITY],
   [/^(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|EAI_AGAIN|57P03)/, "STORE_UNREACHABLE", ADDRESS],
   [/timeout expired/, "STORE_UNREACHABLE", ADDRESS],
-  [/^57014|read timeout/, "STORE_TIMEOUT", "look at the store, and at its standbys"],
-  // The server ends, or it is no code of the server, all of which have digits.
-  [/^(08|57P|\D* )/, "STORE_LOST", "look at the store"],
+  [/^57014|read timeout/, "STORE_TIMEOUT", "check the server and its standbys"],
+  // The server is shutting down, or the code is not a SQLSTATE (which always contains digits).
+  [/^(08|57P|\D* )/, "STORE_LOST", "check that the store is still running"],
 ];
 
 function storeError(error: Error & { readonly code?: string }, place: string): StoreError {
   const { code = "", message } = error;
   const [, as, cure] = FAILURES.find(([pattern]) => pattern.test(`${code} ${message}`)) ?? [];
-  // Without a message nobody answered, at any of several addresses of the name.
-  const first = message.split("\n")[0] || "nothing answers there";
-  // The driver says this in terms of its protocol.
-  const said = /client password must be/.test(first) ? "it wants a password" : first;
+  // The message is empty if the host name has several addresses and none of them responded.
+  const first = message.split("\n")[0] || "no server is responding at this address";
+  // Replace the driver's protocol-level message with a clearer one.
+  const said = /client password must be/.test(first) ? "the server requires a password" : first;
   const text = cure === undefined ? said : `${said}; ${cure}`;
   return new StoreError(as ?? "STORE_REFUSED", `${place}: ${text}`, { cause: error });
 }

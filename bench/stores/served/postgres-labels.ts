@@ -1,6 +1,7 @@
-// What runs against PostgreSQL are called, as its documentation has it: what a commit waits for
-// (synchronous_commit), what is lost without syncs (fsync), and whom it waits for
-// (synchronous_standby_names). docs/stores/postgres.md has the sentences.
+// Derives the durability and consistency labels of a PostgreSQL run from the server's settings,
+// following the PostgreSQL documentation: what a commit waits for (synchronous_commit), what can be
+// lost without syncs (fsync), and which standbys a commit waits for (synchronous_standby_names).
+// docs/stores/postgres.md quotes the relevant passages.
 
 import type { ServedStore, StoreUse } from "./served-store.ts";
 
@@ -8,18 +9,18 @@ export interface ServerFacts {
   readonly version: string;
   readonly syncs: boolean;
   readonly standbys: number;
-  /** Those that a commit may wait for. */
+  /** The number of synchronous standbys, which are the ones that a commit may wait for. */
   readonly synchronous: number;
-  /** How many of them it waits for. */
+  /** The number of synchronous standbys that must confirm a commit. */
   readonly waitsFor: number;
-  /** Connections that it would still take. */
+  /** The number of additional connections that the server would accept. */
   readonly free: number;
 }
 
 interface PostgresUse extends Pick<StoreUse, "read" | "write"> {
-  /** How many the address names. */
+  /** The number of replicas listed in the address. */
   readonly replicas: number;
-  /** Whether the driver sends a request before the one before it is answered. */
+  /** Whether the driver sends a request before the previous response has arrived. */
   readonly pipelines: boolean;
 }
 
@@ -32,7 +33,7 @@ export function labelsOf(facts: ServerFacts, use: PostgresUse): Labels {
   const { standbys, syncs } = facts;
   const keepsWrites = isOnEveryStandby(facts, use);
   const isFresh = read === "primary" || (keepsWrites && write === "remote_apply");
-  const promise = isFresh ? "never stale while no other takes over" : "may be stale";
+  const promise = isFresh ? "never stale unless a failover occurs" : "may be stale";
   const warnings = [...(syncs ? [] : [NO_SYNC]), ...(pipelines ? [] : [OLD_DRIVER])];
   return {
     copies: 1 + standbys,
@@ -49,25 +50,25 @@ export function labelsOf(facts: ServerFacts, use: PostgresUse): Labels {
 }
 
 const NO_SYNC =
-  "the server runs with fsync=off: a crash of the machine may destroy the whole database";
+  "the server runs with fsync=off, so a machine crash may corrupt the entire database";
 const OLD_DRIVER =
-  "this pg sends one request at a time over a connection: npm install pg@8.23 for full speed";
+  "this version of pg does not pipeline requests; run npm install pg@8.23 for full throughput";
 
 /**
- * Whether any standby that takes over has each acknowledged write. With "ANY 1 (*)" a single one
- * has, and of two only one.
+ * Returns whether every standby, and thus any that might be promoted, has every acknowledged write.
+ * With "ANY 1 (*)", this holds for one standby but not for two.
  */
 function isOnEveryStandby(
   { standbys, waitsFor }: ServerFacts,
   { write, replicas }: PostgresUse,
 ): boolean {
   if (write === "local" || write === "off") return false;
-  // One that the address names may be about to come.
+  // A replica that is listed in the address but is not yet connected may connect later.
   return waitsFor > 0 && waitsFor >= Math.max(standbys, replicas);
 }
 
 function lossOf(write: string, standbys: number, keepsWrites: boolean): string {
-  if (write === "off") return ": a crash loses the last writes";
-  if (keepsWrites) return ": a standby that takes over has every acknowledged write";
-  return standbys === 0 ? "" : ": a standby that takes over may lack the last writes";
+  if (write === "off") return ": a crash loses the most recent writes";
+  if (keepsWrites) return ": a promoted standby has every acknowledged write";
+  return standbys === 0 ? "" : ": a promoted standby may be missing the most recent writes";
 }

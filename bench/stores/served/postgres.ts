@@ -1,13 +1,13 @@
-// PostgreSQL, over its own protocol.
+// The store adapter for PostgreSQL, using its native protocol.
 //
-// Records are rows of one table, `ringbench_SPACE`. Its comment says that ringbench made it. The
-// index of its primary key is in the order of the bytes, so that scans need no more.
+// Records are rows of one table, `ringbench_SPACE`, whose comment marks it as created by ringbench.
+// The primary key index is sorted bytewise, so scans need no extra index.
 //
-// Levels. Reads: from the `primary`, or from a `replica`, which may be behind. The primary knows no
-// ports of its standbys, so that the address names them. Writes: the values of synchronous_commit.
-// What they promise is in postgres-labels.ts.
+// Consistency levels. Reads go to the `primary`, or to a `replica`, which may lag. The primary does
+// not know the ports of its standbys, so the address must list them. The write levels are the
+// values of synchronous_commit; postgres-labels.ts describes their guarantees.
 //
-// What the parameters of an address do is in postgres-connection.ts.
+// The address parameters are handled in postgres-connection.ts.
 
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
@@ -17,7 +17,7 @@ import { Connection, closeAll, type Row, Servers } from "./postgres-connection.t
 import { labelsOf, type ServerFacts } from "./postgres-labels.ts";
 import type { ServedKind, ServedSpace, ServedStore } from "./served-store.ts";
 
-/** Each is a process of the server, which does one request at a time. */
+/** Each connection is a backend process on the server, which runs one request at a time. */
 const CONNECTIONS_MAX = 64;
 const STANDBY_MS_MAX = 5000;
 const MARK = "made by ringbench";
@@ -51,7 +51,8 @@ export const postgresKind: ServedKind = {
       for (const { writer, reader } of ways) {
         opened.add(writer).add(reader);
         await writer.open();
-        // After a fault a replica may not answer for long: only who reads from it waits then.
+        // After a fault, a replica may be unresponsive for a long time. Connect lazily, so that
+        // only its readers wait.
         if (!isHurt) await reader.open();
       }
       const { pipelines, replicas } = servers;
@@ -65,14 +66,17 @@ export const postgresKind: ServedKind = {
   },
 };
 
-/** How the logical clients of one `StoreClient` reach the store. */
+/** The connections used by the logical clients of one `StoreClient`. */
 interface Ways {
   readonly writer: Connection;
-  /** The same one at `primary`. */
+  /** The same connection as `writer` if the read level is `primary`. */
   readonly reader: Connection;
 }
 
-/** Ordinary users see standbys without their states, which are taken for the best. */
+/**
+ * Unprivileged users cannot see the states of standbys, so hidden states are assumed to be
+ * streaming and synchronous.
+ */
 const FACTS = `SELECT current_setting('server_version'), current_setting('fsync') = 'on',
   (SELECT count(*)::int FROM pg_stat_replication WHERE coalesce(state, 'streaming') = 'streaming'),
   (SELECT count(*)::int FROM pg_stat_replication
@@ -87,10 +91,10 @@ function factsOf(connection: Connection): Promise<ServerFacts> {
       ...[string, boolean, number, number],
       ...[string, number],
     ];
-    // As in "ANY 2 (a, b, c)"; a list alone stands for one of it.
+    // Parses the count in "ANY 2 (a, b, c)". A plain list of names means a count of 1.
     const [, count = "1"] = /^\s*(?:ANY|FIRST)?\s*(\d+)\s*\(/i.exec(names) ?? [];
     const waitsFor = names.trim() === "" ? 0 : Number(count);
-    // Debian adds the version of its package.
+    // Debian appends its package version after a space.
     return { version: version.split(" ")[0]!, syncs, standbys, synchronous, waitsFor, free };
   });
 }
@@ -98,13 +102,17 @@ function factsOf(connection: Connection): Promise<ServerFacts> {
 /** @throws StoreError STORE_LEVEL */
 function checkWrites({ waitsFor }: ServerFacts, write: string, place: string): void {
   if (waitsFor > 0 || !write.startsWith("remote")) return;
-  const cure = "name some in synchronous_standby_names, or ask for less";
-  throw new StoreError("STORE_LEVEL", `${place} has no synchronous standby for ${write}: ${cure}`);
+  const cure = "list a standby in synchronous_standby_names, or use a weaker write level";
+  throw new StoreError(
+    "STORE_LEVEL",
+    `${place} has no synchronous standby, which ${write} requires; ${cure}`,
+  );
 }
 
 /**
- * Rejects with STORE_LEVEL if commits would wait without an end. Standbys come back a little after
- * another server has taken over, and count as synchronous once they have told how far they are.
+ * Waits for enough synchronous standbys, and rejects with STORE_LEVEL if commits would block
+ * forever. Standbys reconnect shortly after a failover, and count as synchronous only once they
+ * have reported their WAL position.
  */
 async function waitForStandbys(connection: Connection, write: string): Promise<void> {
   if (write === "local" || write === "off") return;
@@ -112,10 +120,10 @@ async function waitForStandbys(connection: Connection, write: string): Promise<v
     const { synchronous, waitsFor } = await factsOf(connection);
     if (synchronous >= waitsFor) return;
     if (wallClockMs() >= endMs) {
-      const wait = `commits at ${write} wait for ${waitsFor}`;
-      const what = `synchronous standbys: ${synchronous}, and ${wait}`;
-      const cure = "start some, or write at local";
-      throw new StoreError("STORE_LEVEL", `${connection.place}: ${what}: ${cure}`);
+      const wait = `synchronous_commit=${write} waits for ${waitsFor}`;
+      const what = `too few synchronous standbys: ${synchronous} connected, but ${wait}`;
+      const cure = "start more standbys, or use the write level local";
+      throw new StoreError("STORE_LEVEL", `${connection.place}: ${what}; ${cure}`);
     }
     await connection.ask({ text: "SELECT pg_sleep(0.1)" }, [], () => {});
   }
@@ -134,7 +142,7 @@ function storeOn(table: string, ways: readonly Ways[]): ServedSpace & Pick<Serve
         return comment === MARK ? "ringbench" : "somebody else";
       });
     },
-    /** Both statements happen, or none. */
+    /** The two statements run in one implicit transaction. */
     claim: () => {
       const create = `CREATE TABLE ${table} (key bytea PRIMARY KEY, value bytea NOT NULL)`;
       const text = `${create}; COMMENT ON TABLE ${table} IS '${MARK}'`;
@@ -154,7 +162,7 @@ function statementsOn(table: string) {
     get: { name: "get", text: `SELECT value FROM ${table} WHERE key = $1` },
     put: { name: "put", text: `INSERT INTO ${table} (key, value) VALUES ($1, $2) ${upsert}` },
     delete: { name: "delete", text: `DELETE FROM ${table} WHERE key = $1` },
-    /** Both return a row if they have written it. */
+    /** `replace` and `add` return a row only if they wrote it. */
     replace: {
       name: "replace",
       text: `UPDATE ${table} SET value = $2 WHERE key = $1 AND value = $3 RETURNING 1`,
@@ -190,7 +198,7 @@ class PostgresClient implements StoreClient {
     return this.#reader.ask(this.#statements.get, [key], foundOf);
   }
 
-  /** A standby has nothing that the primary lacks. */
+  /** Reads from the primary, which has every write that any standby has. */
   getFromAll(key: Uint8Array): Promise<Found> {
     return this.#writer.ask(this.#statements.get, [key], foundOf);
   }

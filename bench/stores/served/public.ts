@@ -1,4 +1,4 @@
-// The public API for who measures a store of his own: `ringbench/store`.
+// The public API for custom store adapters, exported as `ringbench/store`.
 
 export type { StorePromise } from "../../../reports/model/result.ts";
 export type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";

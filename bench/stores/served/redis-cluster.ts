@@ -1,9 +1,10 @@
-// Redis Cluster: primaries that share the keys by 16,384 slots, and replicas that take over from
-// them by themselves. The driver learns who serves a slot, also after a server has died.
+// The store adapter for Redis Cluster. The primaries divide the keys among them in 16,384 hash
+// slots, and replicas fail over automatically. The driver discovers which server owns each slot,
+// including after a server has failed.
 //
-// Records, levels and durability are those of a single server (redis.ts). Only the name of a record
-// decides its slot, so that records are spread over all primaries. They have no order across them,
-// so there are no scans.
+// Records, consistency levels and durability are the same as for a single server (redis.ts). A
+// record's slot depends only on its key, so records are spread over all primaries. Keys are not
+// ordered across primaries, so scans are not supported.
 
 import type { RedisClientType, RedisClusterType } from "redis";
 import { installedVersion } from "../../../engines/native/package.ts";
@@ -43,11 +44,14 @@ import {
 import type { ServedKind, ServedSpace, ServedStore, StoreUse } from "./served-store.ts";
 import { weakestOf } from "./server-log.ts";
 
-/** The first version of the driver that serves. */
+/** The oldest driver version that works with this adapter. */
 const DRIVER_MIN = "6.4";
-/** While a server is lost, the driver asks the others so often who serves its slots. */
+/**
+ * While a server is down, the driver refreshes the slot map from the other servers at this
+ * interval.
+ */
 const LEARN_EVERY_MS = 100;
-/** How often a write may be sent on to another server. */
+/** The maximum number of times that a write may be redirected to another server. */
 const REDIRECTS_MAX = 16;
 
 export const redisClusterKind: ServedKind = {
@@ -57,9 +61,12 @@ export const redisClusterKind: ServedKind = {
   async connect(address, use) {
     const driver = await loadDriver("redis", () => import("redis"));
     if (installedVersion("redis").localeCompare(DRIVER_MIN, "en", { numeric: true }) < 0) {
-      const why = "an older one does not find who takes over from a lost server";
+      const why = "older versions do not follow a failover";
       const cure = `npm install redis@${DRIVER_MIN}`;
-      throw new StoreError("STORE_PACKAGE", `a cluster needs redis ${DRIVER_MIN}: ${why}: ${cure}`);
+      throw new StoreError(
+        "STORE_PACKAGE",
+        `Redis Cluster requires the package redis ${DRIVER_MIN} or later, because ${why}: ${cure}`,
+      );
     }
     const servers = new Connections(driver, serverAddress(address));
     const clusters = new Clusters(driver, address, use);
@@ -67,8 +74,8 @@ export const redisClusterKind: ServedKind = {
     try {
       if (use.scans) throw noScans(place);
       if (!(await factsOf(await servers.open())).isInCluster) {
-        const cure = `give redis://${place}`;
-        throw new StoreError("STORE_ADDRESS", `${place} is no server of a cluster: ${cure}`);
+        const cure = `use redis://${place}`;
+        throw new StoreError("STORE_ADDRESS", `${place} is not part of a Redis Cluster; ${cure}`);
       }
       return await openStore(clusters, use, place);
     } catch (error) {
@@ -81,24 +88,25 @@ export const redisClusterKind: ServedKind = {
 };
 
 function noScans(place: string): StoreError {
-  const why = "a Redis cluster has no order of keys across its servers, and cannot scan them";
-  const cure = "take a workload without scans, or a single server";
-  return new StoreError("STORE_UNSUPPORTED", `${place}: ${why}: ${cure}`);
+  const why =
+    "scans are not supported on Redis Cluster, because keys are not ordered across servers";
+  const cure = "use a workload without scans, or a single server";
+  return new StoreError("STORE_UNSUPPORTED", `${place}: ${why}; ${cure}`);
 }
 
-/** The address of one server, as the driver takes it. */
+/** Converts the cluster address to the single-server form that the driver accepts. */
 function serverAddress({ href }: URL): URL {
   return new URL(href.replace(/^redis-cluster:/, "redis:"));
 }
 
-/** Values come as bytes, and not as text. */
+/** A cluster client that returns values as bytes instead of strings. */
 type BytesCluster = ReturnType<typeof bytesCluster>;
 
 function bytesCluster(driver: RedisDriver, cluster: RedisClusterType) {
   return cluster.withTypeMapping({ [driver.RESP_TYPES.BLOB_STRING]: Buffer });
 }
 
-/** Opens clients of the whole cluster, and closes them all together. */
+/** Opens cluster clients and tracks them, so that they can be closed together. */
 class Clusters {
   readonly #driver: RedisDriver;
   readonly #address: URL;
@@ -127,11 +135,12 @@ class Clusters {
         },
       },
       useReplicas: this.#readsReplicas,
-      // Else a server that is down would keep the driver from learning about the others.
+      // Otherwise a server that is down would prevent the driver from discovering the other
+      // servers.
       minimizeConnections: true,
       topologyRefreshOnReconnectionAttemptStrategy: LEARN_EVERY_MS,
     }) as RedisClusterType;
-    // Who asks gets the error.
+    // Errors are reported through the failing request, so the event can be ignored.
     cluster.on("error", () => {});
     this.#open.push(cluster);
     await cluster.connect();
@@ -145,7 +154,7 @@ class Clusters {
   /** Rejects with StoreError. */
   async connectTo(cluster: BytesCluster, server: Server): Promise<BytesClient> {
     try {
-      // Whatever its type says, it gives text.
+      // Despite its declared type, this client returns strings until the type mapping is applied.
       const client = (await cluster.nodeClient(server)) as unknown as RedisClientType;
       return bytesClient(this.#driver, client);
     } catch (error) {
@@ -160,7 +169,10 @@ class Clusters {
 
 type Server = BytesCluster["masters"][number] | BytesCluster["replicas"][number];
 
-/** A connection that was lost is opened again. One that was never there has failed. */
+/**
+ * The reconnect strategy: retries a connection that was lost, but not one that was never
+ * established.
+ */
 function reconnectAfter(retries: number, cause: Error): number | false {
   const isLost = /SocketClosed|SocketTimeout/.test(cause.constructor.name);
   const { syscall = "connect" } = cause as NodeJS.ErrnoException;
@@ -170,8 +182,11 @@ function reconnectAfter(retries: number, cause: Error): number | false {
 async function openStore(clusters: Clusters, use: StoreUse, place: string): Promise<ServedStore> {
   const first = await clusters.open();
   if (Array.from(first.slots).includes(undefined as never)) {
-    const cure = "give each slot to a primary (redis-cli --cluster fix)";
-    throw new StoreError("STORE_UNREACHABLE", `${place}: nobody serves some keys: ${cure}`);
+    const cure = "assign every slot to a primary (redis-cli --cluster fix)";
+    throw new StoreError(
+      "STORE_UNREACHABLE",
+      `${place}: some hash slots are not served by any server; ${cure}`,
+    );
   }
   const primaries: ServerFacts[] = [];
   for (const server of first.masters) {
@@ -197,7 +212,7 @@ async function openStore(clusters: Clusters, use: StoreUse, place: string): Prom
     promise: promiseOf(use),
     notes: [
       levelsNote(use),
-      `${primaries.length} primaries; replicas of each: ${textOf(copies.map((n) => n - 1))}`,
+      `${primaries.length} primaries; replicas per primary: ${textOf(copies.map((n) => n - 1))}`,
       `append-only file: ${log}`,
     ],
     findsPrimaries: true,
@@ -233,23 +248,25 @@ function spaceOn(
     hasOrder: async () => false,
     clear: () =>
       ask(async () => {
-        // One by one, since a command takes keys of one slot only.
+        // Unlink keys one by one, because all keys in a command must belong to the same slot.
         for await (const keys of keysOfAll()) {
           await Promise.all(keys.map((key) => cluster.unlink(key)));
         }
-        // Last, so that a clearing that was interrupted can be done again.
+        // Delete the marker last, so that an interrupted clear can be retried.
         await cluster.unlink(names.marker);
       }),
     close: async () => clusters.close(),
   };
 }
 
-/** Different values, each once, in whatever order the servers come. */
+/** Joins the distinct values with "or", sorted so that the order of the servers does not matter. */
 function textOf(values: readonly (string | number)[]): string {
   return [...new Set(values)].sort().join(" or ");
 }
 
-/** The driver would also ask a replica, if the store is read from replicas. */
+/**
+ * Reads from the primary. The driver's own `get` may use a replica if replica reads are enabled.
+ */
 function readPrimary(cluster: BytesCluster, name: string | Buffer): Promise<unknown> {
   return cluster.sendCommand(name, false, ["GET", name]);
 }
@@ -285,7 +302,7 @@ class RedisClusterClient implements StoreClient {
     return read.then(foundOf, this.#refuse);
   }
 
-  /** A replica has nothing that the primary lacks. */
+  /** Reads from the primary, which has every write that any replica has. */
   getFromAll(key: Uint8Array): Promise<Found> {
     return readPrimary(this.#parts.cluster, this.#nameOf(key)).then(foundOf, this.#refuse);
   }
@@ -331,7 +348,7 @@ class RedisClusterClient implements StoreClient {
     return Promise.reject(noScans(this.#parts.place));
   }
 
-  /** The primary is read while it has no replica. */
+  /** Reads from a replica, or from the primary if it has no replica. */
   async #readReplica(name: Buffer): Promise<unknown> {
     const { clusters, cluster } = this.#parts;
     const { replicas = [] } = cluster.slots[slotOf(name)]!;
@@ -341,15 +358,16 @@ class RedisClusterClient implements StoreClient {
     try {
       return await client.get(name);
     } catch (error) {
-      // Another server has it now, which the driver learns when it is sent there itself.
+      // The key has moved to another server. Retry through the cluster client, which follows the
+      // redirect and updates its slot map.
       if (isSentOn(error)) return cluster.get(name);
       throw error;
     }
   }
 
   /**
-   * Resolves to the answer to the write. The wait follows on the same connection, since it is for
-   * the writes of its connection.
+   * Sends a write followed by WAIT, and resolves to the reply to the write. Both use the same
+   * connection, because WAIT covers only the writes of its own connection.
    */
   async #writeAndWait(name: Buffer, write: (string | Buffer)[]): Promise<unknown> {
     const { cluster, place } = this.#parts;
@@ -368,24 +386,29 @@ class RedisClusterClient implements StoreClient {
         acknowledgedBy(count, this.#waitFor, place);
         return answer;
       } catch (error) {
-        // The driver has learned who serves the key, but sends no pipeline again.
+        // The driver has updated its slot map, but it does not retry pipelines, so retry here.
         if (!isSentOn(error) || redirects === REDIRECTS_MAX) throw storeError(error, place);
         importer = await this.#importerIn(error, name);
       }
     }
   }
 
-  /** The primary that takes the key while its slot moves there; undefined once it has moved. */
+  /**
+   * Returns the primary that is importing the key's slot (an ASK redirect), or undefined if the
+   * slot has already moved.
+   */
   async #importerIn({ message }: Error, name: Buffer): Promise<Server | undefined> {
     if (!message.startsWith("ASK ")) return undefined;
     const { cluster } = this.#parts;
     const address = message.slice(message.lastIndexOf(" ") + 1);
     const find = () => cluster.masters.find((server) => server.address === address);
-    // The driver learns of a new primary when it is sent there itself.
+    // The driver discovers a new primary only when one of its own requests is redirected there.
     return find() ?? readPrimary(cluster, name).then(find, this.#refuse);
   }
 
-  /** Without ASKING, a server refuses the keys of a slot that is on its way to it. */
+  /**
+   * Sends ASKING first; without it, a server rejects the keys of a slot that it is still importing.
+   */
   async #sendTo(server: Server, commands: (string | Buffer)[][]): Promise<unknown[]> {
     const { clusters, cluster } = this.#parts;
     const batch = (await clusters.connectTo(cluster, server)).multi().addCommand(["ASKING"]);
@@ -402,7 +425,9 @@ class RedisClusterClient implements StoreClient {
   };
 }
 
-/** Whether another server has the key, or takes it while its slot moves there. */
+/**
+ * Returns whether the error is a redirect: the key's slot has moved (MOVED) or is migrating (ASK).
+ */
 function isSentOn(error: unknown): error is Error {
   return error instanceof Error && /^(MOVED|ASK) /.test(error.message);
 }
@@ -410,8 +435,8 @@ function isSentOn(error: unknown): error is Error {
 const SLOTS = 16_384;
 
 /**
- * The slot of a key: its CRC-16 (XMODEM), or that of the part in the first braces if there is one.
- * Source: the Redis Cluster specification.
+ * Returns the hash slot of a key: the CRC-16 (XMODEM) of the key, or of its hash tag (the part in
+ * the first braces) if it has one. Source: the Redis Cluster specification.
  */
 function slotOf(key: Buffer): number {
   const open = key.indexOf("{");

@@ -1,12 +1,16 @@
-// Who made a server that speaks the protocol of Redis, and what its append-only file promises. The
-// sentences of the makers that this follows from are in docs/stores/redis.md.
+// Identifies the product behind a Redis-compatible server, and derives its durability from its
+// append-only file (AOF) settings. docs/stores/redis.md quotes the vendor documentation on which
+// this is based.
 
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";
 
-/** Facts of INFO, or settings of CONFIG GET, by their names. */
+/** INFO fields or CONFIG GET settings, by name. */
 type Told = ReadonlyMap<string, string>;
 
-/** Others tell their own version in a field of their own: `redis_version` is what they imitate. */
+/**
+ * Other products report their version in a separate field; their `redis_version` is the Redis
+ * version that they emulate.
+ */
 const MAKERS: readonly (readonly [field: string, name: string])[] = [
   ["valkey_version", "Valkey"],
   ["redict_version", "Redict"],
@@ -15,18 +19,22 @@ const MAKERS: readonly (readonly [field: string, name: string])[] = [
   ["kvrocks_version", "Kvrocks"],
   ["upstash_version", "Upstash"],
 ];
-/** These are made from the sources of Redis, and write its file as it does. */
+/** These products derive from the Redis source code and write the AOF in the same way. */
 const HAVE_ITS_FILE = /^(Redis|Valkey|Redict|KeyDB) /;
 
-/** As in "Valkey 8.1.1". */
+/** Returns the product name and version, such as "Valkey 8.1.1". */
 export function productOf(info: Told): string {
   const [field, name] = MAKERS.find(([own]) => info.has(own)) ?? ["redis_version", "Redis"];
-  // KeyDB has its own version in the field of Redis, and a section that only it has.
+  // KeyDB reports its own version in `redis_version`, and is recognised by a field that only it
+  // has.
   const product = info.has("mvcc_depth") ? "KeyDB" : name;
   return `${product} ${info.get(field)?.replace(/^(df-)?v/, "") ?? "?"}`;
 }
 
-/** @param settings undefined if the server does not tell them, as some services */
+/**
+ * @param settings undefined if the server does not expose its settings, as with some hosted
+ *        services
+ */
 export function redisLog(product: string, settings: Told | undefined): ServerLog {
   if (!HAVE_ITS_FILE.test(product) || settings === undefined) return UNKNOWN_LOG;
   if (settings.get("appendonly") !== "yes") return { durability: "memory", log: "none" };
@@ -34,7 +42,7 @@ export function redisLog(product: string, settings: Told | undefined): ServerLog
   switch (settings.get("appendfsync")) {
     case "always":
       if (settings.get("no-appendfsync-on-rewrite") === "no") return { durability: "group", log };
-      return { durability: "os", log: `${log}, but not during a rewrite of the file` };
+      return { durability: "os", log: `${log}, except during an AOF rewrite` };
     case "no":
       return { durability: "os", log };
     default:

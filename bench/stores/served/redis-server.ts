@@ -1,5 +1,5 @@
-// What a single Redis server and the servers of a cluster have in common: their levels, connections
-// and errors, what they say of themselves, and the names of the keys that ringbench writes.
+// Code shared by the adapters for a single Redis server and for Redis Cluster: consistency levels,
+// connections, errors, server information, and the names of the keys that ringbench writes.
 
 import type { RedisClientType } from "redis";
 import type { StorePromise } from "../../../reports/model/result.ts";
@@ -14,50 +14,53 @@ export type RedisDriver = typeof import("redis");
 
 const PORT = 6379;
 const CONNECT_MS_MAX = 5000;
-/** A connection without an answer for so long is given up, with all that waits for it. */
+/** A connection that receives nothing for this long is closed, and its pending requests fail. */
 const SILENT_MS_MAX = 5000;
 export const RECONNECT_MS = 50;
-/** How long the store waits for its replicas. */
+/** The timeout of WAIT: how long the primary waits for its replicas. */
 export const REPLICAS_MS_MAX = 1000;
 const REPLICAS_MAX = 5;
-/** Each waits for the replicas of its own writes, so that clients need connections of their own. */
+/**
+ * WAIT blocks its connection until that connection's writes are replicated, so clients need
+ * separate connections, up to this limit.
+ */
 const CONNECTIONS_MAX = 64;
 const KEYS_AT_A_TIME = 1000;
 const PASSWORD_CURE =
-  "give redis://:PASSWORD@HOST:PORT, or for a user redis://NAME:PASSWORD@HOST:PORT";
+  "use redis://:PASSWORD@HOST:PORT, or redis://NAME:PASSWORD@HOST:PORT for a named user";
 
 export const REDIS_LEVELS = {
   reads: ["primary", "replica"],
   writes: ["async", ...Array.from({ length: REPLICAS_MAX }, (_, i) => `WAIT ${i + 1}`)],
 };
 
-/** How many replicas must have a write before it is acknowledged. */
+/** Returns the number of replicas that must have a write before it is acknowledged. */
 export function replicasWaitedFor({ write }: Pick<StoreUse, "write">): number {
   return write === "async" ? 0 : Number(write.slice("WAIT ".length));
 }
 
-/** How many clients of the driver the logical clients share. */
+/** Returns the number of driver connections that the logical clients share. */
 export function connectionsFor(use: StoreUse): number {
   return replicasWaitedFor(use) === 0 ? 1 : Math.min(use.clients, CONNECTIONS_MAX);
 }
 
-/** For each connection of the driver. */
+/** The driver options for every connection. */
 export const CONNECTION = {
-  // Else requests would wait for a lost server without an end.
+  // Otherwise requests to a server that is down would be queued forever.
   disableOfflineQueue: true,
-  // The driver takes a connection that nobody uses for a silent one.
+  // Without pings, the driver would treat an idle connection as timed out.
   pingInterval: SILENT_MS_MAX / 2,
   socket: { connectTimeout: CONNECT_MS_MAX, socketTimeout: SILENT_MS_MAX },
 } as const;
 
-/** Values come as bytes, and not as text. */
+/** A client that returns values as bytes instead of strings. */
 export type BytesClient = ReturnType<typeof bytesClient>;
 
 export function bytesClient(driver: RedisDriver, client: RedisClientType) {
   return client.withTypeMapping({ [driver.RESP_TYPES.BLOB_STRING]: Buffer });
 }
 
-/** Opens connections to a server, and closes them all together. */
+/** Opens connections to a server and tracks them, so that they can be closed together. */
 export class Connections {
   readonly place: string;
   readonly #driver: RedisDriver;
@@ -70,7 +73,10 @@ export class Connections {
     this.place = `${address.hostname}:${address.port || PORT}`;
   }
 
-  /** To this address, or to another server with the same password. Rejects with StoreError. */
+  /**
+   * Connects to the configured server, or to another server with the same credentials. Rejects with
+   * StoreError.
+   */
   async open(place = this.place): Promise<BytesClient> {
     const address = new URL(this.#address);
     address.host = place;
@@ -80,7 +86,7 @@ export class Connections {
       ...CONNECTION,
       socket: { ...CONNECTION.socket, reconnectStrategy: () => wasThere && RECONNECT_MS },
     }) as RedisClientType;
-    // Who asks gets the error.
+    // Errors are reported through the failing request, so the event can be ignored.
     client.on("error", () => {});
     this.#open.push(client);
     try {
@@ -99,12 +105,12 @@ export class Connections {
   }
 }
 
-/** The value of the marker. */
+/** The value of the marker key, which shows that ringbench owns a key space. */
 export const MARK = "made by ringbench";
 
-/** Keys of a space. */
+/** The key names of one key space. */
 export interface SpaceNames {
-  /** In front of each record's key. */
+  /** The prefix of every record key. */
   readonly records: string;
   readonly marker: string;
   /** The sorted set of all keys, for scans. */
@@ -120,12 +126,13 @@ export function namesOf(space: string): SpaceNames {
   return { marker, records: `${marker}:`, index: `${marker}#keys` };
 }
 
-/** The names of all records that the server has, in pages that may be empty. */
+/** Yields the keys of all records on the server, in pages that may be empty. */
 export async function* recordsOn(
   client: BytesClient,
   { records }: SpaceNames,
 ): AsyncGenerator<Buffer[]> {
-  // Not by the iterator of the driver, which never ends in version 5 where values are bytes.
+  // Avoid the driver's scan iterator: in version 5, it never terminates if values are returned as
+  // bytes.
   const options = { MATCH: `${records}*`, COUNT: KEYS_AT_A_TIME };
   let cursor = "0";
   do {
@@ -136,13 +143,13 @@ export async function* recordsOn(
 }
 
 export interface ServerFacts extends ServerLog {
-  /** With its version: "Redis 7.0.15". */
+  /** The product name and version, such as "Redis 7.0.15". */
   readonly product: string;
   readonly isInCluster: boolean;
-  /** Undefined for a primary. */
+  /** The HOST:PORT of this server's primary; undefined if this server is a primary. */
   readonly primary: string | undefined;
   readonly replicas: readonly string[];
-  /** How it removes keys when it is full, if it does. */
+  /** The eviction policy; undefined if the server never evicts keys. */
   readonly evicts: string | undefined;
 }
 
@@ -167,30 +174,34 @@ export async function factsOf(client: BytesClient): Promise<ServerFacts> {
   return { product, isInCluster, primary, replicas, evicts, ...log };
 }
 
-/** Those of the append-only file; undefined if the server does not tell them. */
+/** Returns the append-only file settings, or undefined if the server does not expose them. */
 async function settingsOf(client: BytesClient): Promise<ReadonlyMap<string, string> | undefined> {
-  // Before version 7 it takes one pattern only.
+  // Before Redis 7, CONFIG GET accepts only one pattern.
   const settings = await client.configGet("*append*").catch(() => undefined);
   if (settings === undefined) return undefined;
   return new Map(Object.entries(settings).map(([name, value]) => [name, String(value)]));
 }
 
-/** Throws STORE_UNSUPPORTED for a server that is a cache. */
+/** Throws STORE_UNSUPPORTED if the server evicts keys, as a cache does. */
 export function refuseEviction({ evicts }: ServerFacts, place: string): void {
   if (evicts === undefined) return;
-  const what = `${place} removes keys of others when it is full (${evicts})`;
-  throw new StoreError("STORE_UNSUPPORTED", `${what}: set maxmemory-policy noeviction`);
+  const what =
+    `${place} evicts keys when it is full (${evicts}), ` + "including keys of other applications";
+  throw new StoreError("STORE_UNSUPPORTED", `${what}; set maxmemory-policy noeviction`);
 }
 
-/** Throws STORE_LEVEL if a primary has too few replicas for the levels. */
+/** Throws STORE_LEVEL if a primary has too few replicas for the requested consistency levels. */
 export function refuseLevels(use: StoreUse, { replicas }: ServerFacts, place: string): void {
   const waitFor = replicasWaitedFor(use);
   const needed = Math.max(waitFor, use.read === "replica" ? 1 : 0);
   if (replicas.length >= needed || use.isHurt === true) return;
   const count = replicas.length === 1 ? "1 replica" : `${replicas.length} replicas`;
   const has = `${place} has ${count}`;
-  const asked = waitFor > 0 ? use.write : "reads from a replica";
-  throw new StoreError("STORE_LEVEL", `${has}, too few for ${asked}: add some, or ask for less`);
+  const asked = waitFor > 0 ? use.write : "replica reads";
+  throw new StoreError(
+    "STORE_LEVEL",
+    `${has}, too few for ${asked}; add replicas, or use a weaker consistency level`,
+  );
 }
 
 export function promiseOf({ read }: StoreUse): StorePromise {
@@ -198,24 +209,26 @@ export function promiseOf({ read }: StoreUse): StorePromise {
 }
 
 export function levelsNote({ read, write }: StoreUse): string {
-  const promise = read === "primary" ? "never stale while no other takes over" : "may be stale";
-  const limit = write === "async" ? "" : ", which may be lost all the same when another takes over";
+  const promise = read === "primary" ? "never stale unless a failover occurs" : "may be stale";
+  const limit = write === "async" ? "" : ", which may still be lost in a failover";
   return `reads from the ${read}: ${promise}; writes ${write}${limit}`;
 }
 
-/** How long a record lasts, as SET takes it. */
+/** Returns the SET options for a record's expiry time. */
 export function lastingFor(expireSeconds: number): { expiration?: { type: "EX"; value: number } } {
   return expireSeconds === 0 ? {} : { expiration: { type: "EX", value: expireSeconds } };
 }
 
-/** Nothing comes between the lines of a script. Arguments: value, seconds, expected value. */
+/** Lua scripts run atomically. Arguments: new value, expiry in seconds, expected value. */
 const COMPARE_AND_SET = `
 if redis.call('GET', KEYS[1]) ~= (ARGV[3] or false) then return 0 end
 if ARGV[2] == '0' then redis.call('SET', KEYS[1], ARGV[1])
 else redis.call('SET', KEYS[1], ARGV[1], 'EX', ARGV[2]) end
 return 1`;
 
-/** The words of the command; its answer is 1 if it was written. */
+/**
+ * Returns the arguments of the compare-and-set command, whose reply is 1 if the value was written.
+ */
 export function compareAndSetWords(
   name: Buffer,
   expected: Uint8Array | undefined,
@@ -232,67 +245,83 @@ export function foundOf(value: unknown): Found {
   return { values: value === null ? [] : [value as Buffer], attempts: 1 };
 }
 
-/** @param count what WAIT has answered. Throws STORE_REPLICAS if it is too low. */
+/**
+ * Throws STORE_REPLICAS if too few replicas have acknowledged a write.
+ *
+ * @param count the reply to WAIT
+ */
 export function acknowledgedBy(count: unknown, waitFor: number, place: string): Found {
   if (Number(count) >= waitFor) return DONE;
-  const what = `${count} of ${waitFor} replicas have the write`;
-  throw new StoreError("STORE_REPLICAS", `${place}: ${what} after ${REPLICAS_MS_MAX} ms`);
+  const what = `only ${count} of ${waitFor} replicas acknowledged the write`;
+  throw new StoreError("STORE_REPLICAS", `${place}: ${what} within ${REPLICAS_MS_MAX} ms`);
 }
 
 const CERTIFICATE = /CERT|SELF_SIGNED|ERR_TLS|ERR_SSL/;
 /**
- * What the store says, by how it begins (redis.io/docs/latest/develop/reference/errors). Any other
- * refusal is one of this operation.
+ * Maps server errors, by prefix, to an error code and advice
+ * (redis.io/docs/latest/develop/reference/errors). Any other server error fails only the current
+ * operation.
  */
 const REFUSALS: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
   [/^(NOAUTH|WRONGPASS|NOPERM|ERR AUTH|ERR invalid password)/, "STORE_PASSWORD", PASSWORD_CURE],
-  [/^READONLY/, "STORE_READ_ONLY", "give the address of its primary"],
-  [/^LOADING/, "STORE_UNREACHABLE", "wait until it has read its data"],
+  [/^READONLY/, "STORE_READ_ONLY", "use the address of its primary"],
+  [/^LOADING/, "STORE_UNREACHABLE", "wait until the server has loaded its data"],
   [/^MASTERDOWN/, "STORE_UNREACHABLE", "start its primary, or set replica-serve-stale-data yes"],
-  [/^BUSY /, "STORE_UNREACHABLE", "wait for the script that it runs, or end it (SCRIPT KILL)"],
-  [/^CLUSTERDOWN/, "STORE_UNREACHABLE", "start its primaries, or let replicas take over"],
+  [
+    /^BUSY /,
+    "STORE_UNREACHABLE",
+    "wait for the running script to finish, or stop it with SCRIPT KILL",
+  ],
+  [/^CLUSTERDOWN/, "STORE_UNREACHABLE", "start the primaries, or fail over to their replicas"],
   [/^NOREPLICAS/, "STORE_REPLICAS", "start its replicas, or lower min-replicas-to-write"],
-  [/^OOM/, "STORE_FULL", "make room, or raise maxmemory"],
-  [/^MISCONF/, "STORE_FULL", "make room on its disk; its log says why it cannot save"],
-  [/^WRONGTYPE/, "STORE_FOREIGN", "remove what others have written there, or use another database"],
+  [/^OOM/, "STORE_FULL", "free up memory, or raise maxmemory"],
+  [/^MISCONF/, "STORE_FULL", "free up disk space, or check the server log for why it cannot save"],
+  [/^WRONGTYPE/, "STORE_FOREIGN", "remove the conflicting keys, or use another database"],
 ];
 
-const SCHEMES = "rediss:// if it has TLS, redis:// if not";
-const CLOSED = `it ended the connection at once; check the address (${SCHEMES})`;
-/** A server with TLS answers a plain request with an alert, whose first byte is 21 (RFC 8446). */
+const SCHEMES = "use rediss:// with TLS and redis:// without";
+const CLOSED = `the server closed the connection immediately; check the address (${SCHEMES})`;
+/**
+ * A TLS server responds to a plaintext request with an alert, whose first byte is 21 (RFC 8446).
+ */
 const ALERT = /^Unknown RESP type 21\b/;
 
 export function storeError(error: unknown, place: string): unknown {
   if (error instanceof StoreError || !(error instanceof Error)) return error;
   const { message, code = "" } = error as Error & { readonly code?: string };
-  // The driver's errors differ in their classes alone.
+  // The driver's errors can be distinguished only by their class names.
   const { name } = error.constructor;
   const make = (as: StoreErrorCode, text: string) => {
     return new StoreError(as, `${place}: ${text}`, { cause: error });
   };
   const refusal = REFUSALS.find(([begins]) => begins.test(message));
   if (refusal !== undefined) {
-    // The server explains its protocol at length to who gives no password.
-    const said = /^NOAUTH/.test(message) ? "it wants a password" : message.split("\n")[0]!;
+    // Replace the server's long NOAUTH message, which explains the protocol, with a short one.
+    const said = /^NOAUTH/.test(message)
+      ? "the server requires a password"
+      : message.split("\n")[0]!;
     return make(refusal[1], `${said.replace(/\.$/, "")}; ${refusal[2]}`);
   }
-  if (ALERT.test(message)) return make("STORE_UNREACHABLE", "it has TLS; write rediss://");
+  if (ALERT.test(message)) return make("STORE_UNREACHABLE", "the server uses TLS; use rediss://");
   if (CERTIFICATE.test(code)) {
     return make(
       "STORE_CERTIFICATE",
-      `${message}; set NODE_EXTRA_CA_CERTS to the file of its authority`,
+      `${message}; set NODE_EXTRA_CA_CERTS to the CA certificate file`,
     );
   }
   if (/^(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|EAI_AGAIN)$/.test(code) || /RootNodes/.test(name)) {
     return make(
       "STORE_UNREACHABLE",
-      "nothing answers there; check the address, and start the store",
+      "no server is responding at this address; check the address and that the store is running",
     );
   }
   if (/ConnectionTimeout/.test(name)) {
-    return make("STORE_UNREACHABLE", `no answer; check the address (${SCHEMES}), and the store`);
+    return make(
+      "STORE_UNREACHABLE",
+      `the connection timed out; check the address (${SCHEMES}) and that the store is running`,
+    );
   }
-  if (/Timeout/.test(name)) return make("STORE_TIMEOUT", "no answer came in time");
+  if (/Timeout/.test(name)) return make("STORE_TIMEOUT", "the request timed out");
   if (/Closed|Offline|Disconnect|Abort/.test(name) || code !== "") {
     return make("STORE_LOST", "the connection was lost");
   }

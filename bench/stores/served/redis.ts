@@ -1,13 +1,14 @@
-// Redis, and the servers that speak its protocol: Valkey, KeyDB, Dragonfly, Garnet, Kvrocks.
+// The store adapter for Redis and compatible servers: Valkey, KeyDB, Dragonfly, Garnet and Kvrocks.
 //
-// A record is one string under `ringbench:SPACE:` and its key. Scans need an order, which Redis has
-// only in sorted sets: if the workload scans, each write also goes to a set of all keys.
+// Each record is one string, stored under its key with the prefix `ringbench:SPACE:`. Scans need
+// ordered keys, which Redis provides only in sorted sets, so if the workload scans, each write also
+// updates a sorted set of all keys.
 //
-// Levels. Reads: from the `primary`, or from a `replica`, which may be behind. Writes: `async` is
-// acknowledged by the primary alone, `WAIT n` once n replicas have it too; when fewer answer in
-// time the write is no acknowledged one.
+// Consistency levels. Reads go to the `primary`, or to a `replica`, which may lag. An `async` write
+// is acknowledged by the primary alone, and a `WAIT n` write once n replicas also have it. If fewer
+// replicas respond in time, the write does not count as acknowledged.
 //
-// Durability is what the server is configured for (redis-log.ts).
+// Durability depends on the server's configuration (redis-log.ts).
 
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
@@ -59,12 +60,15 @@ async function openStore(connections: Connections, use: StoreUse): Promise<Serve
   const facts = await factsOf(first);
   const { place } = connections;
   if (facts.isInCluster) {
-    const cure = `give redis-cluster://${place}`;
-    throw new StoreError("STORE_ADDRESS", `${place} is a server of a cluster: ${cure}`);
+    const cure = `use redis-cluster://${place}`;
+    throw new StoreError("STORE_ADDRESS", `${place} is part of a Redis Cluster; ${cure}`);
   }
   if (facts.primary !== undefined) {
-    const cure = `give its primary, ${facts.primary}`;
-    throw new StoreError("STORE_READ_ONLY", `${place} is a replica and takes no writes: ${cure}`);
+    const cure = `use the address of its primary, ${facts.primary}`;
+    throw new StoreError(
+      "STORE_READ_ONLY",
+      `${place} is a replica and does not accept writes; ${cure}`,
+    );
   }
   refuseLevels(use, facts, place);
   refuseEviction(facts, place);
@@ -116,7 +120,7 @@ function spaceOn(connections: Connections, client: BytesClient, names: SpaceName
         for await (const keys of recordsOn(client, names)) {
           if (keys.length > 0) await client.unlink(keys);
         }
-        // Last, so that a clearing that was interrupted can be done again.
+        // Delete the marker last, so that an interrupted clear can be retried.
         await client.unlink([index, marker]);
       }),
     close: async () => connections.close(),
@@ -125,7 +129,7 @@ function spaceOn(connections: Connections, client: BytesClient, names: SpaceName
 
 interface ClientParts {
   readonly writer: BytesClient;
-  /** Undefined while no replica is there to be read. */
+  /** Undefined if reads should go to a replica but no replica is available. */
   readonly reader: BytesClient | undefined;
   readonly waitFor: number;
   readonly names: SpaceNames;
@@ -152,7 +156,7 @@ class RedisClient implements StoreClient {
     return reader.get(this.#nameOf(key)).then(foundOf, this.#refuse);
   }
 
-  /** A replica has nothing that the primary lacks. */
+  /** Reads from the primary, which has every write that any replica has. */
   getFromAll(key: Uint8Array): Promise<Found> {
     return this.#parts.writer.get(this.#nameOf(key)).then(foundOf, this.#refuse);
   }
@@ -183,7 +187,7 @@ class RedisClient implements StoreClient {
     return Number(await answer) === 1;
   }
 
-  /** With the key among those that scans find, if there are any. */
+  /** If the workload scans, also adds the key to the scan index, and waits for both commands. */
   #indexed(key: Uint8Array, done: Promise<unknown>): Promise<unknown> {
     const { writer, scans, names } = this.#parts;
     if (!scans) return done;
@@ -220,14 +224,20 @@ class RedisClient implements StoreClient {
   }
 
   #noReplica(): StoreError {
-    return new StoreError("STORE_REPLICAS", `${this.#parts.place}: no replica is there to be read`);
+    return new StoreError(
+      "STORE_REPLICAS",
+      `${this.#parts.place}: no replica is available for reads`,
+    );
   }
 
   #nameOf(key: Uint8Array): Buffer {
     return Buffer.concat([this.#prefix, key]);
   }
 
-  /** The wait follows the write on the same connection, in one turn. */
+  /**
+   * Sends WAIT if the write level requires it, on the same connection and in the same event-loop
+   * tick as the write.
+   */
   #acknowledged(done: Promise<unknown>): Promise<Found> {
     const { writer, waitFor, place } = this.#parts;
     if (waitFor === 0) return done.then(doneOf, this.#refuse);

@@ -1,8 +1,10 @@
-// What each kind of store that people run must offer, and the safety of what is in it already.
+// The interface that an adapter for an external database server (a "served" store) must implement,
+// and the checks that protect the data already in that database. A "space" is the key prefix or
+// table that holds the records of a run.
 //
 // Invariants:
-//  I1. A run writes only into its space, whose keys or tables all carry the name of ringbench.
-//  I2. A space that holds anything, and is not marked as made by ringbench, is refused.
+//  I1. A run writes only to its space, whose keys or tables all have "ringbench" in their names.
+//  I2. A non-empty space that is not marked as created by ringbench is rejected.
 
 import type { Durability } from "../../../engines/engine.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
@@ -10,97 +12,118 @@ import type { StorePromise } from "../../../reports/model/result.ts";
 import type { StoreClient } from "../../measure/store-client.ts";
 import { StoreError } from "../../system/store-error.ts";
 
-/** The parameter of an address that has its other servers: HOST:PORT,HOST:PORT. */
+/** The address parameter that lists the additional servers, as HOST:PORT,HOST:PORT. */
 export const MEMBERS = "members";
 
-/** A kind of store: one file for each. */
+/** The adapter for one kind of store. Each adapter is in its own file. */
 export interface ServedKind {
-  /** As in reports: redis. */
+  /** The name shown in reports, such as "redis". */
   readonly name: string;
-  /** What an address begins with, without the colon. */
+  /** The URL schemes of this store's addresses, without the colon. */
   readonly schemes: readonly string[];
-  /** Levels of consistency by the store's own names; the first is the default. */
+  /**
+   * The consistency levels for reads and writes, in the store's own terms. The first in each list
+   * is the default.
+   */
   readonly reads: readonly string[];
   readonly writes: readonly string[];
   /**
-   * Whether an address may name several servers, as in mine://A:1,B:2. The URL is that of the first,
-   * and its parameter `members` has the others.
+   * Whether an address may list several servers, as in mine://A:1,B:2. `connect` receives the URL
+   * of the first server, with the other servers in its `members` parameter.
    */
   readonly members?: true;
   /** Rejects with StoreError. */
   connect(address: URL, use: StoreUse): Promise<ServedStore>;
 }
 
-/** What a run wants of the store. */
+/** How a run will use the store. */
 export interface StoreUse {
-  /** The name of its space: letters, digits and "-". */
+  /** The name of the run's space, made of letters, digits and "-". */
   readonly space: string;
   readonly read: string;
   readonly write: string;
-  /** Logical clients, which may have a request each at the same time. */
+  /** The number of logical clients, each of which may have one request in flight. */
   readonly clients: number;
-  /** Whether the workload scans, which some stores need an index for. */
+  /** Whether the workload scans. Some stores need an index for scans. */
   readonly scans: boolean;
-  /** Connects also while there are too few replicas for the levels, as after a fault. */
+  /**
+   * Whether the store may be degraded, as after a fault. If true, `connect` succeeds even if there
+   * are too few replicas for the consistency levels.
+   */
   readonly isHurt?: boolean;
 }
 
-/** Who has written into the space. */
+/**
+ * The owner of a space: "nobody" if it is unused, "somebody else" if it holds data that ringbench
+ * did not write.
+ */
 export type SpaceOwner = "nobody" | "ringbench" | "somebody else";
 
-/** The records of ringbench in a store. */
+/** The part of a store that holds ringbench's records. */
 export interface ServedSpace {
   owner(): Promise<SpaceOwner>;
-  /** Marks the space as made by ringbench. */
+  /** Marks the space as created by ringbench. */
   claim(): Promise<void>;
-  /** Whether the records can be scanned; some stores need an index for it from the load on. */
+  /**
+   * Whether the records can be scanned. Some stores need an index that is built during the load
+   * phase.
+   */
   hasOrder(): Promise<boolean>;
-  /** Removes the space with all that is in it. */
+  /** Removes the space and all of its records. */
   clear(): Promise<void>;
   /** Closes the store. */
   close(): Promise<void>;
 }
 
 export interface ServedStore extends ServedSpace {
-  /** Logical clients are shared out over these. */
+  /** The logical clients are distributed over these clients. */
   readonly clients: readonly StoreClient[];
-  /** As the server says it: "Redis 7.0.15". */
+  /** The product and version that the server reports, such as "Redis 7.0.15". */
   readonly version: string;
-  /** Servers that hold a record when all is well. */
+  /** The number of servers that hold each record when all servers are healthy. */
   readonly copies: number;
-  /** All servers, where not each of them holds every record. Default: `copies`. */
+  /** The total number of servers, if not every server holds every record. Default: `copies`. */
   readonly servers?: number;
-  /** What an acknowledged write survives on each replica, as the server is configured. */
+  /** The durability of an acknowledged write on each replica, given the server's configuration. */
   readonly durability: Durability;
-  /** For the rows: what the levels promise, and what is not as it looks. */
+  /** Notes for the result rows: the guarantees of the consistency levels, and any caveats. */
   readonly notes: readonly string[];
-  /** Those of the notes that change what the figures are worth; the terminal has them too. */
+  /**
+   * The subset of `notes` that affects the validity of the results. These are also printed to the
+   * terminal.
+   */
   readonly warnings?: readonly string[];
-  /** What the makers promise for these levels. */
+  /** The consistency guarantee that the vendor documents for these levels. */
   readonly promise: StorePromise;
-  /** Whether they also promise that no fault loses an acknowledged write. Default: false. */
+  /**
+   * Whether the vendor also guarantees that no fault loses an acknowledged write. Default: false.
+   */
   readonly keepsWrites?: boolean;
-  /** Whether its clients find out themselves who takes over from a server. Default: false. */
+  /** Whether the clients discover the new primary on their own after a failover. Default: false. */
   readonly findsPrimaries?: boolean;
 }
 
 let lastSpace = 0;
 
-/** Runs at the same time, also of other machines, write into spaces of their own. */
+/**
+ * Returns a unique space name, so that concurrent runs do not collide, even from different
+ * machines.
+ */
 export function newSpace(): string {
   return `run-${wallClockMs().toString(36)}-${process.pid}-${++lastSpace}`;
 }
 
 export interface SpaceEntry extends Pick<StoreUse, "space" | "scans"> {
-  /** The address, for messages. */
+  /** The address of the store, for error messages. */
   readonly place: string;
-  /** Whether there may be no records yet. */
+  /** Whether the space is allowed to be empty, because the run loads the records itself. */
   readonly isNew: boolean;
 }
 
 /**
- * Makes sure that the run may write into its space, and marks it. Rejects with STORE_FOREIGN, and
- * with STORE_EMPTY when records must be there and are not.
+ * Checks that the run may write to its space, and marks the space as ringbench's. Rejects with
+ * STORE_FOREIGN if the space holds foreign data, and with STORE_EMPTY if required records are
+ * missing.
  */
 export async function enterSpace(
   store: ServedStore,
@@ -111,31 +134,34 @@ export async function enterSpace(
     throw foreign(space, place, "remove them, or use another database");
   if (owner === "ringbench") {
     if (isNew || !scans || (await store.hasOrder())) return;
-    const cure = "load them with the workload that scans";
-    throw new StoreError("STORE_UNSUPPORTED", `the records at ${place} have no order: ${cure}`);
+    const cure = "load them with a workload that includes scans";
+    throw new StoreError(
+      "STORE_UNSUPPORTED",
+      `the records at ${place} were loaded without a scan index; ${cure}`,
+    );
   }
   if (!isNew) {
-    const cure = "load first (ringbench ycsb load --store ...)";
-    throw new StoreError("STORE_EMPTY", `${place} has no records of ringbench: ${cure}`);
+    const cure = "load them first with `ringbench ycsb load --store ...`";
+    throw new StoreError("STORE_EMPTY", `${place} has no ringbench records; ${cure}`);
   }
   await store.claim();
 }
 
 /**
- * Removes what ringbench wrote into the space, and resolves with whether there was anything.
- * Rejects with STORE_FOREIGN when somebody else wrote it.
+ * Removes the data that ringbench wrote to the space, and resolves to whether there was any.
+ * Rejects with STORE_FOREIGN if the space holds foreign data.
  */
 export async function clearSpace(
   store: ServedStore,
   { space, place }: Pick<SpaceEntry, "space" | "place">,
 ): Promise<boolean> {
   const owner = await store.owner();
-  if (owner === "somebody else") throw foreign(space, place, "remove them yourself");
+  if (owner === "somebody else") throw foreign(space, place, "remove them manually");
   if (owner === "ringbench") await store.clear();
   return owner === "ringbench";
 }
 
 function foreign(space: string, place: string, cure: string): StoreError {
   const what = `${place} has keys under ringbench:${space} that ringbench did not write`;
-  return new StoreError("STORE_FOREIGN", `${what}: ${cure}`);
+  return new StoreError("STORE_FOREIGN", `${what}; ${cure}`);
 }

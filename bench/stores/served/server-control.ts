@@ -1,5 +1,6 @@
-// How another process asks the one that runs the servers of a folder to do something with them: at
-// a socket in that folder, which only its user can reach.
+// The control channel through which another process sends commands (such as kill) to the process
+// that runs a group of local servers. It is a Unix socket in the servers' directory, accessible
+// only to the owning user.
 
 import { once } from "node:events";
 import fs from "node:fs";
@@ -10,9 +11,9 @@ import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 import { CONTROL } from "./server-folder.ts";
 
 export interface ServerCommand {
-  /** What is to be done: kill. */
+  /** The action to perform, such as "kill". */
   readonly action: string;
-  /** With which server. */
+  /** The name of the target server. */
   readonly name: string;
 }
 
@@ -23,24 +24,25 @@ type Answer =
 const socketIn = (dir: string) => path.join(dir, CONTROL, "socket");
 
 /**
- * Carries out what others ask, until the function that it resolves to is called. Rejects when there
- * can be no socket, as in a folder with a long path.
+ * Serves commands on the control socket, and resolves to a function that stops serving. Rejects if
+ * the socket cannot be created, for example because the directory path is too long.
  *
- * @param carryOut resolves to what was done, in a line for who asked; may reject with StoreError
+ * @param carryOut executes a command and resolves to a one-line summary for the client; may reject
+ *        with StoreError
  */
 export async function serveCommands(
   dir: string,
   carryOut: (command: ServerCommand) => Promise<string>,
 ): Promise<() => void> {
   const folder = path.join(dir, CONTROL);
-  // That of a process that was killed.
+  // Remove any socket left behind by a process that was killed.
   fs.rmSync(folder, { recursive: true, force: true });
   fs.mkdirSync(folder, { mode: 0o700 });
   const sockets = new Set<net.Socket>();
   const server = net.createServer({ allowHalfOpen: true }, (socket) => {
     sockets.add(socket);
     socket.on("close", () => sockets.delete(socket));
-    // Who asked has gone, and what he wanted is done all the same.
+    // If the client disconnects, the command is still completed.
     socket.on("error", () => {});
     let question = "";
     socket.setEncoding("utf8");
@@ -79,8 +81,9 @@ async function answerTo(
 }
 
 /**
- * Asks the process that runs the servers of this folder, and resolves to what was done. Rejects
- * with its StoreError, and with STORE_UNREACHABLE if there is none.
+ * Sends a command to the process that runs the servers in this directory, and resolves to its
+ * summary. Rejects with the StoreError from that process, or with STORE_UNREACHABLE if no such
+ * process is running.
  */
 export async function sendCommand(dir: string, command: ServerCommand): Promise<string> {
   const socket = net.connect(socketIn(dir));
@@ -89,15 +92,19 @@ export async function sendCommand(dir: string, command: ServerCommand): Promise<
   try {
     told = await text(socket);
   } catch (cause) {
-    const cure = "`ringbench stores up` starts some";
-    throw new StoreError("STORE_UNREACHABLE", `no servers of yours run in ${dir}: ${cure}`, {
-      cause,
-    });
+    const cure = "start them with `ringbench stores up`";
+    throw new StoreError(
+      "STORE_UNREACHABLE",
+      `no servers owned by this user are running in ${dir}; ${cure}`,
+      {
+        cause,
+      },
+    );
   }
   if (told === "") {
     throw new StoreError(
       "STORE_LOST",
-      `the servers of ${dir} ended before ${command.action} was done`,
+      `the servers in ${dir} exited before ${command.action} completed`,
     );
   }
   const given = JSON.parse(told) as Answer;

@@ -1,8 +1,8 @@
-// The folder of servers that run on this machine: one folder for each, by its name.
+// The data directory of a group of local servers, with one subdirectory named after each server.
 //
 // Invariants:
-//  I1. A folder that holds anything else is refused, and stays as it is.
-//  I2. Only what this run made is removed: data that was there before stays.
+//  I1. A directory that contains anything else is rejected and left untouched.
+//  I2. Only data that this run created is removed; pre-existing data is kept.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -14,10 +14,10 @@ import { makeFolders } from "../../system/data-dir.ts";
 import { removeFolders } from "../../system/resources.ts";
 import { StoreError } from "../../system/store-error.ts";
 
-/** Lists the servers, and marks the folder as made by ringbench. */
+/** The marker file, which lists the servers and shows that ringbench created the directory. */
 const MARK = "ringbench-servers";
 const PORTS = "ports";
-/** Where commands for the servers arrive. */
+/** The subdirectory that contains the control socket (server-control.ts). */
 export const CONTROL = "control";
 
 export class ServerFolder {
@@ -25,17 +25,18 @@ export class ServerFolder {
   readonly #names: readonly string[];
   readonly #layout: string | undefined;
   readonly #lock: FolderLock;
-  /** Folders that were created, the outermost first. */
+  /** The directories that had to be created, outermost first. */
   readonly #made: readonly string[];
   readonly #isToRemove: boolean;
   readonly #forget: () => void;
 
   /**
-   * Throws STORE_FOREIGN for a folder with other files, ENGINE_LOCKED if its servers run, and
-   * ENGINE_IO.
+   * Throws STORE_FOREIGN if the directory contains other files, ENGINE_LOCKED if its servers are
+   * already running, and ENGINE_IO on a file system error.
    *
-   * @param keeps whether the data stays after `close`
-   * @param layout tells servers from others with the same names, whose data they cannot serve
+   * @param keeps whether to keep the data after `close`
+   * @param layout describes the topology, to distinguish this group from one with the same server
+   *        names but incompatible data
    */
   constructor(dir: string, names: readonly string[], keeps: boolean, layout?: string) {
     this.path = path.resolve(dir);
@@ -50,7 +51,7 @@ export class ServerFolder {
     this.#forget = atExit(() => this.#remove());
   }
 
-  /** The ports of data that was kept; undefined for new data. */
+  /** Returns the ports recorded with kept data, or undefined if the data is new. */
   readPorts(): readonly number[] | undefined {
     const file = path.join(this.path, PORTS);
     if (!fs.existsSync(file)) return undefined;
@@ -75,24 +76,25 @@ export class ServerFolder {
   #isNew(): boolean {
     const there = fs.readdirSync(this.path).filter((name) => name !== LOCK_NAME);
     if (there.length === 0) return true;
-    const cure = "name a new folder";
+    const cure = "specify a new directory";
     if (!there.includes(MARK)) {
-      const what = `${this.path} holds files that ringbench did not make`;
-      throw new StoreError("STORE_FOREIGN", `${what}: ${cure}`);
+      const what = `${this.path} contains files that ringbench did not create`;
+      throw new StoreError("STORE_FOREIGN", `${what}; ${cure}`);
     }
     const marked = fs.readFileSync(path.join(this.path, MARK), "utf8");
     if (marked === this.#markText()) return false;
     const others = marked.trim().split("\n").join(", ");
     throw new StoreError(
       "STORE_FOREIGN",
-      `${this.path} holds the data of ${others}: start the same, or ${cure}`,
+      `${this.path} contains the data of other servers (${others}); ` +
+        `start the same servers, or ${cure}`,
     );
   }
 
   #remove(): void {
     if (!this.#isToRemove) return;
     for (const name of [...this.#names, CONTROL, PORTS, MARK, LOCK_NAME]) {
-      // A server that was killed just now may still make a file.
+      // Retry, because a server that has just been killed may still create a file.
       const how = { recursive: true, force: true, maxRetries: 5 };
       fs.rmSync(path.join(this.path, name), how);
     }

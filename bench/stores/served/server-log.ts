@@ -1,20 +1,26 @@
-// What the logs of servers promise: what an acknowledged write survives on each of them.
+// The durability that a server's write-ahead log settings give an acknowledged write.
 
 import { DURABILITIES, type Durability } from "../../../engines/engine.ts";
 
 export interface ServerLog {
   readonly durability: Durability;
-  /** The settings that it follows from, for the notes of a row. */
+  /** The log settings from which `durability` was derived, for the notes of a result row. */
   readonly log: string;
 }
 
-/** A server that does not tell its settings may have no log at all. */
-export const UNKNOWN_LOG: ServerLog = { durability: "memory", log: "unknown, so none is assumed" };
+/** A server that does not expose its settings may have no log at all. */
+export const UNKNOWN_LOG: ServerLog = {
+  durability: "memory",
+  log: "unknown, assumed to be disabled",
+};
 
-/** Each record is on some of the servers, and may be on the weakest. */
+/**
+ * Returns the weakest durability among the servers. Each record is stored on only some of them,
+ * which may include the weakest.
+ */
 export function weakestOf(servers: readonly ServerLog[]): ServerLog {
   const weakest = Math.min(...servers.map((each) => DURABILITIES.indexOf(each.durability)));
   const logs = [...new Set(servers.map(({ log }) => log))].sort();
-  const log = `${logs.join(" or ")}${logs.length > 1 ? "; the weakest counts" : ""}`;
+  const log = `${logs.join(" or ")}${logs.length > 1 ? "; the weakest setting applies" : ""}`;
   return { durability: DURABILITIES[weakest]!, log };
 }

@@ -1,9 +1,10 @@
-// The processes of servers on this machine: started, killed, paused, and never left behind.
+// Starts, kills and pauses local server processes, and ensures that none is left running.
 //
 // Invariants:
-//  I1. No server outlives the process that started it, however that ends, and even if the server is
-//  paused: a shell beside each server holds a pipe to us, and kills it when the pipe closes.
-//  I2. `close` leaves no server behind, not even one whose start is under way.
+//  I1. No server outlives this process, however this process exits, and even if the server is
+//      paused. Each server has a watchdog shell that holds a pipe to this process and kills the
+//      server when the pipe closes.
+//  I2. `close` leaves no server running, not even one that is still starting.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,11 +17,15 @@ import { MemoryGroups } from "../../system/memory-group.ts";
 import { StoreError } from "../../system/store-error.ts";
 
 /**
- * The shell that becomes the server, once it gets a line. Before, it starts the one that waits for
- * the end of the pipe, and then kills their process group, which is theirs alone.
+ * A shell script that waits for a line on stdin, forks the watchdog, and then execs the server. The
+ * watchdog waits for the pipe to close and then kills the process group, which it shares only with
+ * the server.
  */
 const TIED = 'read -r _; exec 3<&0; { read -r _ <&3; kill -KILL 0; } & exec "$@" </dev/null 3<&-';
-/** Pauses processes, says so, and lets them go on at the end of the pipe to us (I1). */
+/**
+ * A shell script that pauses the given processes, prints "paused", and resumes them when its pipe
+ * to this process closes (I1).
+ */
 const PAUSED = 'kill -STOP "$@"; echo paused; read -r _; kill -CONT "$@"';
 const ASK_EVERY_MS = 10;
 const COMPLAINT_LINES = 3;
@@ -34,32 +39,35 @@ export interface ServerUser {
 interface ServerStart {
   /** The program and its arguments. */
   readonly command: readonly string[];
-  /** Variables of its environment beside ours. */
+  /** Environment variables to set in addition to the inherited ones. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Who runs it, by the ids of the system. Default: who runs us. */
+  /** The user and group to run the server as. Default: the current user. */
   readonly user?: ServerUser;
-  /** Whether the server with this process id answers. */
+  /** The readiness check: resolves to whether the server with this process ID is responding. */
   readonly answers: (pid: number) => Promise<boolean>;
 }
 
-/** Processes by the names of their servers. Each writes its output to `log` in its own folder. */
+/**
+ * Manages the server processes by name. Each server writes its output to the file `log` in its own
+ * directory.
+ */
 export class ServerProcesses {
   readonly #dir: string;
   readonly #timer: Timer;
   readonly #children = new Map<string, ChildProcess>();
   readonly #paused = new Set<string>();
-  /** The shells that keep other processes of a server paused. */
+  /** The shells that keep a server's additional processes paused, by server name. */
   readonly #pausing = new Map<string, ChildProcess>();
   readonly #groups: MemoryGroups;
   readonly #forget: () => void;
   #isClosed = false;
 
-  /** @param memoryBytes limit of each server; undefined for none */
+  /** @param memoryBytes the memory limit of each server; undefined for no limit */
   constructor(dir: string, timer: Timer, memoryBytes?: number) {
     this.#dir = dir;
     this.#timer = timer;
     this.#groups = new MemoryGroups(memoryBytes);
-    // I1 holds without it, but the folder can only be removed after its servers have ended.
+    // I1 holds without this hook, but the servers must be killed before their directory is removed.
     this.#forget = atExit(() => {
       for (const child of this.#children.values()) killGroup(child);
     });
@@ -74,7 +82,7 @@ export class ServerProcesses {
     return this.#paused.has(name);
   }
 
-  /** Resolves when the server answers. Rejects with STORE_PROGRAM if it ends before. */
+  /** Resolves when the server responds. Rejects with STORE_PROGRAM if it exits before that. */
   async start(name: string, { command, env, user, answers }: ServerStart): Promise<void> {
     if (this.#isClosed) return;
     const home = path.join(this.#dir, name);
@@ -83,16 +91,16 @@ export class ServerProcesses {
       stdio: ["pipe", log, log],
       cwd: home,
       env: { ...childEnvironment(), ...env },
-      // Ctrl-C is for us alone.
+      // Use a separate process group, so that Ctrl-C reaches only this process.
       detached: true,
       ...user,
     });
     fs.closeSync(log);
     this.#children.set(name, child);
-    // The user of the server may not enter a group, so this process takes it in.
+    // The server's user may lack permission to join the cgroup, so this process adds the server.
     if (child.pid !== undefined) this.#groups.of(name)?.add(child.pid);
     child.stdin!.write("\n");
-    // Killed while it starts, it is no failure.
+    // It is not an error if `kill` is called while the server is starting.
     while (this.#children.get(name) === child && !(await answers(child.pid!))) {
       if (hasEnded(child) && this.#children.get(name) === child) throw this.#complaint(name);
       await this.sleep(ASK_EVERY_MS);
@@ -110,9 +118,9 @@ export class ServerProcesses {
   }
 
   /**
-   * Lets the server shut down in order. Resolves when it has ended.
+   * Shuts the server down gracefully. Resolves when it has exited.
    *
-   * @param signal by which the server knows that it is to end
+   * @param signal the signal that requests the shutdown
    */
   async stop(name: string, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const child = this.#children.get(name);
@@ -125,13 +133,14 @@ export class ServerProcesses {
 
   pause(name: string): void {
     if (!this.isRunning(name)) return;
-    // The shell beside it must not stop too (I1), so this is not for their group.
+    // Signal only the server and not its process group, because the watchdog must keep running
+    // (I1).
     this.#children.get(name)!.kill("SIGSTOP");
     this.#paused.add(name);
   }
 
   /**
-   * Pauses also processes that the server has started and that left its group, until `goOn`.
+   * Pauses child processes of the server that have left its process group, until `goOn` is called.
    * Resolves when they are paused.
    */
   async pauseOthers(name: string, pids: readonly number[]): Promise<void> {
@@ -146,14 +155,20 @@ export class ServerProcesses {
     this.#children.get(name)?.kill("SIGCONT");
   }
 
-  /** They notice that the server has ended, if it has. */
+  /**
+   * Resumes the processes paused by `pauseOthers`. If the server has exited, they then detect that
+   * themselves.
+   */
   #letOthersGoOn(name: string): void {
     this.#paused.delete(name);
     this.#pausing.get(name)?.stdin?.end();
     this.#pausing.delete(name);
   }
 
-  /** Says so if the system has ended a server for its limit of memory. */
+  /**
+   * Returns an explanation if the operating system has killed a server for exceeding its memory
+   * limit.
+   */
   whyKilled(): string | undefined {
     return this.#groups.whyKilled();
   }
@@ -172,7 +187,7 @@ export class ServerProcesses {
   #complaint(name: string): StoreError {
     const log = fs.readFileSync(path.join(this.#dir, name, "log"), "utf8");
     const said = this.whyKilled() ?? log.trim().split("\n").slice(-COMPLAINT_LINES).join("; ");
-    return new StoreError("STORE_PROGRAM", `${name} ended before it served: ${said}`);
+    return new StoreError("STORE_PROGRAM", `${name} exited during startup: ${said}`);
   }
 }
 
@@ -184,6 +199,6 @@ function killGroup(child: ChildProcess): void {
   try {
     process.kill(-child.pid!, "SIGKILL");
   } catch {
-    // It has ended by itself.
+    // The process group has already exited.
   }
 }

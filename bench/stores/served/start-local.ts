@@ -1,4 +1,4 @@
-// The stores that ringbench can start on this machine, by their names.
+// The stores that ringbench can start on this machine, by name.
 
 import type { Durability } from "../../../engines/engine.ts";
 import type { LinkWorld } from "../../faults/server-links.ts";
@@ -7,21 +7,21 @@ import { StoreError } from "../../system/store-error.ts";
 import type { LocalOptions, LocalServers } from "./local-servers.ts";
 
 export interface LocalShape extends LocalOptions {
-  /** Servers that take writes. */
+  /** The number of servers that accept writes. */
   readonly nodes: number;
-  /** Servers that copy each of them. */
+  /** The number of replicas per node. */
   readonly replicas: number;
-  /** What an acknowledged write survives on each server. */
+  /** The durability of an acknowledged write on each server. */
   readonly durability: Durability;
-  /** Whether programs may be downloaded. Default: false. */
+  /** Whether the server software may be downloaded. Default: false. */
   readonly downloads?: boolean;
 }
 
 export interface LocalKind {
   readonly nodes: { readonly default: number; readonly max: number };
-  /** 0 where all nodes have all records. */
+  /** 0 for stores in which every node holds every record. */
   readonly replicasMax: number;
-  /** Why there are no such servers, with the cure; undefined if there are. */
+  /** Returns why this topology is not supported, with advice, or undefined if it is supported. */
   readonly misfit?: (shape: LocalCounts) => string | undefined;
   /** Rejects with the errors of `startServers`. */
   readonly start: (dir: string, shape: LocalShape, world: LinkWorld) => Promise<LocalServers>;
@@ -29,21 +29,21 @@ export interface LocalKind {
 
 type LocalCounts = Pick<LocalShape, "nodes" | "replicas" | "canCut">;
 
-/** Each has two of the ports that a group of servers can have. */
+/** Each Redis Cluster server uses two of the 20 ports in a port block (port-block.ts). */
 const CLUSTERED_MAX = 10;
 
 function redisMisfit({ nodes, replicas, canCut }: LocalCounts): string | undefined {
   if (nodes === 1) return undefined;
   if (nodes === 2)
-    return "2 nodes of redis cannot agree which of them is lost: give 1, or at least 3";
+    return "2 redis nodes cannot form a majority to detect a failure; use 1 node, or at least 3";
   const servers = nodes * (1 + replicas);
   if (servers > CLUSTERED_MAX) {
-    return `${servers} servers are too many: a cluster of redis has up to ${CLUSTERED_MAX} here`;
+    return `a local redis cluster supports at most ${CLUSTERED_MAX} servers, got ${servers}`;
   }
   return canCut === true ? networkMisfit() : undefined;
 }
 
-/** Their modules load when they are started. */
+/** The module for each store is imported only when that store is started. */
 export const LOCAL_KINDS = {
   redis: {
     nodes: { default: 1, max: CLUSTERED_MAX },
@@ -52,7 +52,8 @@ export const LOCAL_KINDS = {
     async start(dir, { durability, ...shape }, world) {
       const reason = redisMisfit(shape);
       if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
-      // One sync is for all writes of a turn, also where each may have its own.
+      // Redis has no sync per write: even `appendfsync always` syncs once for all writes of an
+      // event-loop iteration.
       const level = durability === "sync" ? "group" : durability;
       if (shape.nodes > 1) {
         const { startLocalRedisCluster } = await import("./local-redis-cluster.ts");
@@ -63,7 +64,7 @@ export const LOCAL_KINDS = {
     },
   },
   etcd: {
-    // The makers of etcd advise against larger clusters.
+    // The etcd maintainers advise against larger clusters.
     nodes: { default: 3, max: 7 },
     replicasMax: 0,
     async start(dir, { nodes, ...shape }, world) {
@@ -93,7 +94,10 @@ export const LOCAL_KINDS = {
 export type LocalStore = keyof typeof LOCAL_KINDS;
 export const LOCAL_STORES = Object.keys(LOCAL_KINDS) as readonly LocalStore[];
 
-/** Where all nodes have all records, those that copy the first one are nodes too. */
+/**
+ * Normalises the node and replica counts. For stores in which every node holds every record,
+ * replicas count as additional nodes.
+ */
 export function countsOf(
   kind: LocalStore,
   { nodes = 1, replicas }: { readonly nodes?: number; readonly replicas: number },

@@ -1,4 +1,4 @@
-// The kinds of stores that people run, by their addresses.
+// Selects the adapter for an external store from the scheme of its address.
 
 import { StoreError } from "../../system/store-error.ts";
 import { PASSWORD_VARIABLE, placeIn, readAddress } from "./address.ts";
@@ -7,7 +7,7 @@ import { loadOwnKind } from "./own-kind.ts";
 import { OF_MODULE, schemeOf } from "./scheme.ts";
 import type { ServedKind } from "./served-store.ts";
 
-/** Their modules load when they are asked for, with their drivers. */
+/** Each adapter and its driver are imported on first use. */
 const KINDS: Readonly<Record<string, () => Promise<ServedKind>>> = {
   cassandra: async () => (await import("./cassandra.ts")).cassandraKind,
   etcd: async () => (await import("./etcd.ts")).etcdKind,
@@ -36,16 +36,17 @@ export async function parseStoreAddress(text: string): Promise<StoreAddress> {
   const kind = module === undefined ? await knownKind(scheme) : await loadOwnKind(module);
   if (!kind?.schemes.includes(scheme) || !address.startsWith(`${scheme}://`)) {
     const known = (kind?.schemes ?? Object.keys(KINDS)).map((name) => `${name}://`);
-    const what = `is not the address of a store that ${module ?? "ringbench"} knows`;
-    let cure = `give HOST:PORT after ${known.join(", ")}`;
+    const what = `is not a store address that ${module ?? "ringbench"} supports`;
+    let cure = `use HOST:PORT with one of the prefixes ${known.join(", ")}`;
     if (module === undefined) {
       const [, spelling] = OTHER_SPELLINGS.find(([begins]) => begins.test(address)) ?? [];
-      cure = spelling ?? `${cure}; or MODULE#ADDRESS for an adapter of your own`;
+      cure = spelling ?? `${cure}, or MODULE#ADDRESS for a custom adapter`;
     }
-    throw new StoreError("STORE_ADDRESS", `${placeIn(address)} ${what}: ${cure}`);
+    throw new StoreError("STORE_ADDRESS", `${placeIn(address)} ${what}; ${cure}`);
   }
   const url = readAddress(address, kind, module !== undefined);
-  // Other users of a machine can see the arguments of a process.
+  // The password can come from the environment, because other users of the machine can see
+  // command-line arguments.
   const password = process.env[PASSWORD_VARIABLE];
   if (url.password === "" && password !== undefined) url.password = password;
   return { url, kind };
