@@ -1,4 +1,4 @@
-// The entry point of reports: it turns a result into a report.
+// The entry point of the reports package, which turns results into reports.
 
 export { writeReport } from "./files/write.ts";
 export { parseResult, resultJsonSchema } from "./model/result.ts";

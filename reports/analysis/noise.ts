@@ -1,24 +1,29 @@
-// Estimates how much a metric varies between runs with equal settings, from all entries of an
-// experiment. `compare` uses this to get by with few runs.
+// Estimates how much a metric varies between runs with equal settings, pooled over all entries (the
+// compared configurations) of an experiment. With this estimate, `compare` needs fewer runs.
 
-/** The values of one metric of one entry, by repeat. They are finite. */
+/** The values of one metric for one entry, keyed by repeat number. All values are finite. */
 export type Samples = ReadonlyMap<number, number>;
 
 export interface Variance {
   readonly variance: number;
-  /** Zero if nothing is known. */
+  /** Zero if there are too few values to estimate the variance. */
   readonly degreesOfFreedom: number;
 }
 
-/** Variances of logarithms. */
+/** Run-to-run noise, as variances of the logarithms of the values. */
 export interface Noise {
-  /** The variance of one run includes the drift of the machine. */
+  /** The variance of a single run, which includes the drift of the machine's speed over time. */
   readonly ofValue: Variance;
-  /** The variance of the difference between two runs of one repeat excludes the drift. */
+  /**
+   * The variance of the difference between two runs of the same repeat, where the drift cancels.
+   */
   readonly ofDifference: Variance;
 }
 
-/** Entries with a zero have no logarithms, and are ignored. */
+/**
+ * Pools the noise of all entries. Skips entries with a single value, and entries that contain a
+ * zero, which has no logarithm.
+ */
 export function poolNoise(entries: Iterable<Samples>): Noise {
   const logs = [...entries].flatMap((samples) => {
     const sorted = [...samples].sort(([a], [b]) => a - b);
@@ -26,7 +31,8 @@ export function poolNoise(entries: Iterable<Samples>): Noise {
     const repeats = sorted.map(([repeat]) => repeat).join();
     return [{ repeats, values: sorted.map(([, value]) => Math.log(value)) }];
   });
-  // Only entries with the same repeats show what the runs of a repeat have in common.
+  // The effect that the runs of one repeat share can only be estimated from entries that have the
+  // same set of repeats.
   const blocks = [...Map.groupBy(logs, ({ repeats }) => repeats).values()];
   const residual = pool(blocks.map((block) => findResidual(block.map(({ values }) => values))));
   return {
@@ -39,14 +45,14 @@ export function hasLogarithms(values: readonly number[]): boolean {
   return values.every((value) => value > 0);
 }
 
-/** @param values at least two */
+/** Returns the unbiased sample variance. Requires at least two values. */
 export function sampleVariance(values: readonly number[]): Variance {
   const middle = mean(values);
   const squares = values.reduce((sum, value) => sum + (value - middle) ** 2, 0);
   return { variance: squares / (values.length - 1), degreesOfFreedom: values.length - 1 };
 }
 
-/** The variance that neither the entry nor the repeat explains, as in a two-way ANOVA. */
+/** Returns the variance that neither the entry nor the repeat explains, as in a two-way ANOVA. */
 function findResidual(block: readonly (readonly number[])[]): Variance {
   const ofRepeats = block[0]!.map((_, repeat) => mean(block.map((values) => values[repeat]!)));
   const centred = block.map((values) => values.map((value, i) => value - ofRepeats[i]!));

@@ -1,30 +1,32 @@
-// Marks the values that validity.ts rejects, in the same words for tables, charts and CSV files.
+// Labels the values that validity.ts rejects, with the same wording in tables, charts and CSV
+// files.
 
 import type { Group } from "./groups.ts";
 import { METRICS, type Metric } from "./metrics.ts";
 import { findProblem, findRowProblems, type RowProblem } from "./validity.ts";
 
-/** The metrics of tables that show only how fast a store was. */
+/** The metrics for tables that show only throughput and latency. */
 export const SPEED_METRICS = METRICS.filter(({ kind }) => kind === "rate" || kind === "latency");
 
 type Runs = Pick<Group, "rows" | "failed">;
 
-/** Returns why the values of a group may not be used for a metric; undefined if they may. */
+/** Returns why a group's values must not be used for a metric, or undefined if they are usable. */
 export function findGroupProblem({ rows, failed }: Runs, metric: Metric): RowProblem | undefined {
   return findProblem([...failed, ...rows], metric);
 }
 
-/** Returns the name of a group for a chart of a metric: `blind (not comparable)`. */
+/** Returns a group's name in a chart, with its problem if any, such as `lsm (not comparable)`. */
 export function markName(group: Group, metric: Metric): string {
   const problem = findGroupProblem(group, metric);
   return problem === undefined ? group.subject.name : `${group.subject.name} (${problem.kind})`;
 }
 
 /**
- * Returns the first reason of each kind of problem, and names the metrics that it affects unless it
- * affects all: `compactions were behind (affects diskBytes)`. It is empty without a problem.
+ * Returns the first reason of each kind of problem, and names the metrics that the problem affects
+ * unless it affects all of them: `compactions were behind (affects diskBytes)`. Returns an empty
+ * string if there is no problem.
  *
- * @param metrics those that the output shows.
+ * @param metrics the metrics that the output shows.
  */
 export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRICS): string {
   const rows = [...runs.failed, ...runs.rows];

@@ -6,7 +6,10 @@ import type { Environment, Result, Row } from "../model/result.ts";
 /** Changes to other files of a checkout, such as experiments and docs, do not affect rows. */
 const SOURCES = /^(?:(?:bench|cluster|engines|reports|workloads)\/.*\.ts|package-lock\.json)$/;
 
-/** All that must be equal for rows to be in one result, by the names that messages use. */
+/**
+ * Returns the properties that must be equal for rows to belong to one result. The keys appear in
+ * messages, and both keys and values are hashed into `measuredOn`.
+ */
 function describeEnvironment(environment: Environment): Record<string, string | number> {
   const { cpuModel, cores, memoryBytes, platform, kernel, node, ringbench } = environment;
   const { fileSystem = "unknown", governor = "unknown", hugePages = "unknown" } = environment;
@@ -29,7 +32,7 @@ function describeEnvironment(environment: Environment): Record<string, string | 
   };
 }
 
-/** Lists the differences that keep rows apart, such as `cores 2, not 8`. */
+/** Lists the differences between two environments, such as `cores 2, not 8`. */
 export function compareEnvironments(then: Environment, now: Environment): string[] {
   const ours = describeEnvironment(now);
   return Object.entries(describeEnvironment(then))
@@ -44,16 +47,18 @@ export function withEnvironment(row: Row, environment: Environment): Row {
 }
 
 /**
- * Hashes of the rows of a result. Another result that has one of them has copied that row, since
- * no two runs in real time have the same duration and latencies. Publishing does not change them.
+ * Returns a hash of each row of a result. If another result has the same hash, it has copied that
+ * row, since no two real-time runs have the same duration and latencies. Publishing a result does
+ * not change the hashes.
  */
 export function fingerprintRows({ kind, rows, sessions = [] }: Result): string[] {
   const complete = rows.filter(({ failure }) => failure === undefined);
   const isVirtual = ({ target }: Row) => target === "sim" || target === "computed";
   const real = complete.filter((row) => !isVirtual(row) && row.elapsedNs > 0);
   if (real.length > 0) return real.map(fingerprintRow);
-  // A genuine repeat in virtual time gives the same rows. Only its sessions show that they were
-  // not taken from the journal of the original, which earlier releases did.
+  // A genuine rerun in virtual time produces identical rows, so equal hashes prove nothing. Such
+  // rows are only hashed if the result's sessions account for fewer rows than it has, which
+  // indicates that they came from the original's journal, as happened in earlier releases.
   const recorded = sessions.reduce((sum, { rowCount }) => sum + rowCount, 0);
   return kind === "experiment" && recorded < rows.length ? complete.map(fingerprintRow) : [];
 }

@@ -1,9 +1,11 @@
-// Compares costs and benefits of quorums: one line for each setting of a cluster with judged reads.
+// Compares the costs and benefits of quorum settings. The comparison has one line for each cluster
+// setting whose reads were checked for staleness.
 //
-//  1. A line is a group of a comparison set: the repeats of one setting. Failed runs are counted
-//     beside it, and are in none of its figures.
-//  2. Figures are medians over the runs; the interval of stale reads spans those of all runs.
-//  3. The RMSE is over all lines that have a prediction.
+//  1. A line is one group of a comparison set, that is, the repeats of one setting. Failed runs are
+//     counted separately and do not contribute to its values.
+//  2. Values are medians over the runs. The interval for stale reads spans the intervals of all
+//     runs.
+//  3. The root mean square error (RMSE) covers all lines that have a prediction.
 
 import type { Latency, Result, Row } from "../model/result.ts";
 import type { BarChart } from "../page/chart-spec.ts";
@@ -24,16 +26,16 @@ export interface QuorumLine {
   /** The successful runs; may be empty. */
   readonly rows: readonly Row[];
   readonly failed: readonly Row[];
-  /** Measured percentage of judged reads that were stale. */
+  /** The measured percentage of checked reads that were stale. */
   readonly stale?: Spread;
   readonly predicted?: number;
 }
 
-/** Operations that count as reads; those that count as writes follow. */
+/** The operations that count as reads. */
 export const READS: readonly string[] = ["READ"];
 export const WRITES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
 
-/** Empty when no cluster had its reads judged. */
+/** Returns one line per quorum setting, or an empty list if no reads were checked for staleness. */
 export function quorumLines(
   results: readonly Result[],
   sets: readonly ComparisonSet[],
@@ -82,14 +84,17 @@ function lineOf(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
   };
 }
 
-/** Latency of the most frequent operation of a row among `names`, by the clock of the row. */
+/**
+ * Returns the latency of the row's most frequent operation among `names`: response time or service
+ * time, as selected by `rowClock`.
+ */
 export function kindLatency(row: Row, names: readonly string[]): Latency | undefined {
   const found = row.perOperation.filter(({ operation }) => names.includes(operation));
   const most = found.sort((a, b) => b.count - a.count)[0];
   return rowClock(row) === "response" ? most?.response : most?.service;
 }
 
-/** Root mean square error of the predictions, in percentage points; absent without any. */
+/** Returns the RMSE of the predictions in percentage points, or undefined if there are none. */
 export function predictionError(lines: readonly QuorumLine[]): number | undefined {
   const squares = lines.flatMap(({ stale, predicted }) =>
     stale === undefined || predicted === undefined ? [] : [(stale.median - predicted) ** 2],
@@ -98,7 +103,7 @@ export function predictionError(lines: readonly QuorumLine[]): number | undefine
   return Math.sqrt(squares.reduce((sum, square) => sum + square, 0) / squares.length);
 }
 
-/** Measured stale reads of each setting as bars, with their predictions. */
+/** Creates a bar chart of the measured and predicted stale reads of each setting. */
 export function stalenessChart(lines: readonly QuorumLine[]): BarChart | undefined {
   // The same setting may have been measured under several conditions.
   const measured = lines.filter(({ set }) => set !== undefined);
@@ -117,7 +122,7 @@ export function stalenessChart(lines: readonly QuorumLine[]): BarChart | undefin
     id: "quorum-staleness",
     title: "Stale reads: predicted and measured",
     y: "percent",
-    axis: "stale reads, % of all that were judged",
+    axis: "stale reads, % of checked reads",
     bars,
   };
 }

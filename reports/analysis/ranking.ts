@@ -1,17 +1,20 @@
-// Compares all pairs of several entries, and puts the entries in order.
+// Ranks several entries by comparing every pair of them.
 //
 //  1. The error rate is divided among the pairs (Bonferroni), so it applies to the whole ranking.
 //  2. Entries are sorted by their geometric mean over the repeats that all of them have.
-//  3. A new place begins where each entry before it is better than each entry after it. The first
-//     place therefore has a single entry only if that entry is better than all others.
+//  3. A new place (rank) begins only where every earlier entry is better than every later entry.
+//     First place therefore has a single entry only if that entry is better than all the others.
 
 import { type CompareOptions, type Comparison, compare, DEFAULT_ERROR_RATE } from "./compare.ts";
 import { poolNoise, type Samples } from "./noise.ts";
 
 export interface Ranking<Entry> {
-  /** From the best. Two entries of one place may still differ: `compare` says whether they do. */
+  /**
+   * The entries grouped by rank, best first. Two entries with the same rank may still differ
+   * significantly; use `compare` to find out.
+   */
   readonly places: readonly (readonly Entry[])[];
-  /** Compares two of the entries at their share of the error rate. */
+  /** Compares two of the entries, using the Bonferroni-corrected error rate. */
   compare(a: Entry, b: Entry): Comparison;
 }
 
@@ -34,7 +37,7 @@ export function rank<Entry>(
     .sort((a, b) => a.key - b.key)
     .map(({ entry }) => entry);
   const places: Entry[][] = [];
-  /** The last entry that is not worse than all entries before the current one. */
+  /** The index of the last entry that some earlier entry has not been shown to beat. */
   let placeEnd = -1;
   for (const [i, entry] of sorted.entries()) {
     if (i > placeEnd) places.push([]);

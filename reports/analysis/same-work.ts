@@ -1,10 +1,12 @@
-// Compares engines, clusters and other databases that did the same work.
+// Compares engines, clusters and other databases that ran the same workload.
 //
-//  1. Comparison sets part where and how a store ran, and its cache. These belong to the store, so
-//     sets that differ in nothing else are one work here. Virtual time says nothing of a machine.
-//  2. Only a work that stores of several kinds did is ranked. What did other work, or at another
-//     durability, stands beside it with what differs.
-//  3. The answer is about our cluster, since that is the choice which a reader has.
+//  1. Comparison sets are split by where and how a store ran, and by its cache size. Those are
+//     properties of the store, so sets that differ in nothing else are merged into one workload
+//     here. Simulated runs are excluded, because virtual time does not measure the machine.
+//  2. A workload is ranked only if several kinds of store ran it. Stores that ran a different
+//     workload, or ran at a different durability, are listed separately with the differences.
+//  3. The summary is written about the ringbench cluster, since the reader is deciding whether to
+//     use it.
 
 import type { Row } from "../model/result.ts";
 import { listOf } from "../text/choice-sentences.ts";
@@ -24,9 +26,9 @@ import { listAssumptions, overallVerdict, type SetVerdict, setVerdict } from "./
 
 export interface MixedAnswer {
   readonly text: string;
-  /** How sure it is, and what was not ranked. */
+  /** Notes on the confidence of the summary, and on the stores that were not ranked. */
   readonly notes: readonly string[];
-  /** Each work with all that did it; the title says what differs from the others. */
+  /** A verdict for each workload. Its title names the conditions that distinguish the workload. */
   readonly works: readonly SetVerdict[];
 }
 
@@ -37,7 +39,10 @@ function kindOf({ cluster }: Row): StoreKind {
   return cluster.reads === undefined ? "cluster" : "other";
 }
 
-/** Undefined unless stores of several kinds were measured with the same benchmark. */
+/**
+ * Summarises a comparison between different kinds of store. Returns undefined unless several kinds
+ * were measured with the same benchmark.
+ */
 export function mixedAnswer(sets: readonly ComparisonSet[]): MixedAnswer | undefined {
   const real = sets.filter(({ groups }) => groups[0]!.rows[0]!.target !== "sim");
   const benchmarks = new Set(real.map(({ benchmark }) => benchmark));
@@ -53,12 +58,13 @@ export function mixedAnswer(sets: readonly ComparisonSet[]): MixedAnswer | undef
   const verdicts = shared.map(setVerdict);
   const works = [...verdicts, ...others.map(setVerdict)];
   const beside = others.map(({ title, groups }) => `${namesOf(groups)} (${title})`);
-  const rule = "only the same work at the same durability compares, on one machine";
+  const rule =
+    "stores are comparable only with the same workload and durability, on the same machine";
   const cure = durabilityCure(all.flatMap(({ groups }) => groups));
   if (shared.length === 0)
     return { text: `No ranking: ${rule}. ${beside.join("; ")}.${cure}`, notes: [], works };
   const notes =
-    beside.length === 0 ? [] : [`Not ranked beside them, as ${rule}: ${beside.join("; ")}.${cure}`];
+    beside.length === 0 ? [] : [`Not ranked, because ${rule}: ${beside.join("; ")}.${cure}`];
   if (verdicts.length === 1) {
     const [only] = verdicts as [SetVerdict];
     return { text: sentenceOf(only), notes: [...certaintyOf(only), ...notes], works };
@@ -71,22 +77,28 @@ function kindsIn(groups: readonly Group[]): Set<StoreKind> {
   return new Set(groups.map(({ rows }) => kindOf(rows[0]!)));
 }
 
-/** A server keeps the durability that it is set to, whatever an experiment asks for. */
+/**
+ * Returns advice for stores that were not ranked because of their durability. An external server
+ * keeps its configured durability, regardless of what the experiment requests.
+ */
 function durabilityCure(groups: readonly Group[]): string {
   const ours = groups.filter(({ rows }) => kindOf(rows[0]!) !== "other");
   const asked = new Set(ours.map(({ rows }) => rows[0]!.durability));
   const apart = groups.filter(({ rows }) => !asked.has(rows[0]!.durability));
   if (apart.length === 0) return "";
-  return ` To rank ${namesOf(apart)} too, change the durability of the server, or of the others.`;
+  return (
+    ` To rank ${namesOf(apart)} too, change the durability of the server or of the other ` +
+    "stores so that they match."
+  );
 }
 
 function namesOf(groups: readonly Group[]): string {
   return listOf(groups.map(({ subject }) => subject.name));
 }
 
-// Works
+// Workloads
 
-/** Joins the sets of a benchmark that differ in the stores alone. */
+/** Merges the comparison sets of a benchmark that differ only in their stores. */
 function worksOf(sets: readonly ComparisonSet[]): ComparisonSet[] {
   const byWork = new Map<string, ComparisonSet[]>();
   for (const set of sets) {
@@ -111,14 +123,14 @@ function worksOf(sets: readonly ComparisonSet[]): ComparisonSet[] {
   });
 }
 
-/** The conditions of a row without those that belong to the store; equal indices as there. */
+/** Returns a row's conditions except the target. Each condition has the same index for all rows. */
 function workConditions(row: Row): string[] {
   const elsewhere = "store";
   const all = conditionsOf({ ...row, target: elsewhere });
   return all.filter((text) => text !== targetText(elsewhere));
 }
 
-/** One store may have been measured with several caches. */
+/** Adds the cache size to the name of a store that was measured with several cache sizes. */
 function distinct(groups: readonly Group[]): Group[] {
   return groups.map((group) => {
     const { subject, rows } = group;
@@ -134,7 +146,10 @@ function distinct(groups: readonly Group[]): Group[] {
 
 // Sentences
 
-/** How our fastest cluster did beside the others; without one, who was fastest. */
+/**
+ * Describes how the fastest ringbench cluster compares with the other stores. If the verdict has no
+ * such cluster, describes which store was fastest.
+ */
 function sentenceOf(verdict: SetVerdict): string {
   const { set, places, text, notRanked } = verdict;
   const ranked = places.flat().map(({ group }) => group);
@@ -147,10 +162,10 @@ function sentenceOf(verdict: SetVerdict): string {
   const describe = (how: string, some: readonly Group[]) => {
     const names = some.slice(0, NAMED_MAX).map((other) => {
       const { name } = other.subject;
-      // A factor is easier to read than its inverse.
+      // A factor of at least 1 is easier to read than its inverse.
       const factor = compare(other).ratio >= 1 ? compare(other) : verdict.compare(other, ours)!;
       const by = `${formatTimes(factor.ratio)}, ${formatInterval(factor)}`;
-      return `${kindOf(other.rows[0]!) === "engine" ? `${name} alone` : name} (${by})`;
+      return `${kindOf(other.rows[0]!) === "engine" ? `standalone ${name}` : name} (${by})`;
     });
     if (some.length > NAMED_MAX) names.push(`${some.length - NAMED_MAX} more`);
     return some.length === 0 ? [] : [`${how} ${listOf(names)}`];
@@ -177,6 +192,8 @@ function sentenceOf(verdict: SetVerdict): string {
 const NAMED_MAX = 4;
 
 function certaintyOf({ places }: SetVerdict): string[] {
-  const meaning = "Each factor is followed by its interval; all of them hold with 95 % confidence.";
+  const meaning =
+    "Each factor is followed by its confidence interval; the " +
+    "intervals hold jointly with 95 % confidence.";
   return places.length === 0 ? [] : [meaning];
 }

@@ -1,11 +1,13 @@
-// Sweeps: how the figures of a benchmark depend on a setting that took three numbers or more.
+// Finds sweeps, which show how the metrics of a benchmark depend on a setting that was run with at
+// least three numeric values.
 //
-//  1. The settings of a run are those in which the runs of its result differ (`factors`). Results
-//     without them have the common ones as fields.
-//  2. The setting with the most numbers is the x axis. One that follows from it, as a cache that is
-//     a share of the memory, tells nothing more.
-//  3. A second such setting makes a sweep of each of its values.
-//  4. Runs that agree in all other settings are a line, and repeats of a value are a point.
+//  1. The settings of a run are its `factors`: the settings that vary within its result. For
+//     results without factors, the standard fields of the row are used instead.
+//  2. The setting with the most distinct numeric values is the x axis. A setting that is determined
+//     by it, such as a cache sized as a fraction of the memory limit, is ignored.
+//  3. If a second setting also has three or more numeric values, each value gets its own sweep.
+//  4. Runs that agree in all other settings form a line, and the repeats of one x value form a
+//     point.
 
 import type { Row } from "../model/result.ts";
 import { formatBytes, formatDuration } from "../text/format.ts";
@@ -16,13 +18,13 @@ import { findGroupProblem } from "./problems.ts";
 
 const VALUES_MIN = 3;
 
-/** Reports show these as quorums, with what the model expects. */
+/** These settings are not swept: reports show them as quorums, with the model's predictions. */
 const OF_QUORUMS: readonly string[] = ["r", "w"];
 
-/** How often something was computed, which changes how sure a figure is, but not the figure. */
+/** These settings are sample counts: they affect the precision of a result, not its value. */
 const OF_SAMPLES: readonly string[] = ["rings", "stops", "periods"];
 
-/** Names as in experiment files. */
+/** Setting values, keyed by the names used in experiment files. */
 type Settings = Readonly<Record<string, string | number | undefined>>;
 
 interface SweptRow {
@@ -33,33 +35,36 @@ interface SweptRow {
 
 export interface SweepPoint {
   readonly x: number;
-  /** The repeats that answered. */
+  /** The repeats that completed with at least one successful operation. */
   readonly rows: readonly Row[];
-  /** The other repeats, which make the values of the point unusable. */
+  /** The failed repeats. Any failure makes the values of the point unusable. */
   readonly failed: readonly Row[];
-  /** Why there are no rows. */
+  /** Why `rows` is empty, if it is. */
   readonly failure?: string;
 }
 
 export interface SweepLine {
   readonly label: string;
-  /** Index of its colour in the palette. */
+  /** The index of the line's colour in the palette. */
   readonly slot: number;
   /** In ascending order of x. */
   readonly points: readonly SweepPoint[];
-  /** Index of the load beyond which latency grows faster than throughput, if there are more. */
+  /**
+   * The index of the point beyond which latency grows faster than throughput. Absent if that is the
+   * last point.
+   */
   readonly knee?: number;
 }
 
 export interface Sweep {
-  /** The benchmark, and whatever tells this sweep from the others. */
+  /** The benchmark name, plus whatever distinguishes this sweep from the others. */
   readonly title: string;
   /** Name of the swept setting, as in experiment files. */
   readonly setting: string;
   readonly lines: readonly SweepLine[];
 }
 
-/** Sweeps of what may be compared, in the order of the rows. */
+/** Finds the sweeps among comparable rows, in the order of the rows. */
 export function sweepsOf(subjects: readonly Subject[]): Sweep[] {
   const stores = subjects.filter((subject) => !measuresHarness(subject));
   const rows = stores.flatMap((subject) => {
@@ -80,7 +85,10 @@ export function sweepsOf(subjects: readonly Subject[]): Sweep[] {
   });
 }
 
-/** Rows of several answers are named by their factors, which are texts. */
+/**
+ * Returns whether the row's benchmark name includes its factors. Commands such as `choose` name
+ * rows this way when they answer a question for several combinations of options.
+ */
 function isAnswer(row: Row): boolean {
   const words = factorWords(row);
   return words.length > 0 && words.every((text) => row.benchmark.includes(text));
@@ -92,10 +100,11 @@ function factorWords({ factors = {} }: Row): string[] {
 
 function nameOf(row: Row): string {
   if (!isAnswer(row)) return row.benchmark;
-  // `start` has several workloads in each answer, and `choose` one without a name.
+  // Remove the factors from the name. This leaves the workload for `start`, which runs several per
+  // combination, and nothing for `choose`, which runs a single unnamed workload.
   const words = factorWords(row);
   const own = row.benchmark.split(", ").filter((word) => !words.includes(word));
-  return own.join(", ") || "all answers";
+  return own.join(", ") || "all combinations";
 }
 
 function fieldsOf(row: Row): Settings {
@@ -112,7 +121,7 @@ function fieldsOf(row: Row): Settings {
   };
 }
 
-/** Steps 2 to 4. */
+/** Builds the sweeps of one benchmark (steps 2 to 4 at the top of this file). */
 function sweepsIn(rows: readonly SweptRow[], title: string): Sweep[] {
   const all = new Set(rows.flatMap(({ settings }) => Object.keys(settings)));
   const names = [...all].filter((name) => !OF_SAMPLES.includes(name));
@@ -142,7 +151,9 @@ function numbersOf(rows: readonly SweptRow[], name: string): number[] {
   return [...values].filter((value) => typeof value === "number");
 }
 
-/** Whether each value of `x` comes with one value of the other setting alone. */
+/**
+ * Returns whether each value of the setting `x` occurs with only one value of the setting `name`.
+ */
 function followsFrom(rows: readonly SweptRow[], x: string, name: string): boolean {
   const values = new Map<unknown, unknown>();
   return rows.every(({ settings }) => {
@@ -171,14 +182,14 @@ function linesOf(rows: readonly SweptRow[], x: string, rest: readonly string[]):
   });
 }
 
-/** The name of the entry, or of the engine, whose row may also have its settings. */
+/** Returns the name of the experiment entry, or else the engine name without its settings. */
 function engineOf({ engine, factors }: Row): string {
   return String(factors?.engine ?? engine.split(" ")[0]);
 }
 
 function pointOf(x: number, repeats: readonly SweptRow[], setting: string): SweepPoint {
   const rows = repeats.map(({ row }) => row);
-  // Threads compile their code while it lasts.
+  // A short run is dominated by the JIT compilation in each thread, which distorts scaling.
   if (setting === "cores" && rows.some(isShort)) {
     return { x, rows: [], failed: [], failure: "too short" };
   }
@@ -189,7 +200,10 @@ function pointOf(x: number, repeats: readonly SweptRow[], setting: string): Swee
   return { x, rows: [], failed, failure: failure ?? sample ?? "all operations failed" };
 }
 
-/** The highest ratio of throughput to mean latency (Kleinrock's "power", ICC 1979). */
+/**
+ * Returns the index of the point with the highest ratio of throughput to mean latency (Kleinrock's
+ * "power", ICC 1979).
+ */
 function kneeOf(points: readonly SweepPoint[]): number | undefined {
   const powers = points.map((point) => {
     if (findGroupProblem(point, P99) !== undefined) return 0;
@@ -201,7 +215,7 @@ function kneeOf(points: readonly SweepPoint[]): number | undefined {
   return powers[best] === 0 || best === points.length - 1 ? undefined : best;
 }
 
-/** `lsm.tiered` without the engine. */
+/** Removes the engine prefix from a setting name: `lsm.tiered` becomes `tiered`. */
 function bare(name: string): string {
   return name.slice(name.lastIndexOf(".") + 1);
 }
@@ -213,10 +227,10 @@ function settingText(name: string, value: string | number | undefined): string {
 const NAMES: Readonly<Record<string, string>> = {
   cacheBytes: "cache",
   compressionRatio: "compression ratio",
-  memoryBytes: "limit of the memory",
+  memoryBytes: "memory limit",
   rate: "offered operations per second",
   thinkMs: "think time",
-  valueBytes: "size of values",
+  valueBytes: "value size",
 };
 
 export function settingName(name: string): string {

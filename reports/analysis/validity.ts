@@ -1,5 +1,5 @@
 // Decides whether a row may be used for a metric. Rankings, choices, claims, charts, CSV files and
-// the gate all ask here, so none of them uses a row that another rejects.
+// the regression gate all use this module, so they all reject the same rows.
 
 import type { Row } from "../model/result.ts";
 import { formatBytes, formatCount } from "../text/format.ts";
@@ -32,15 +32,15 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   add("invalid", findMissingTime(row));
   const unread = metric.name === "lostWrites" && metric.read(row) === 0 && row.staleness?.unread;
   if (unread) add("partial", `${formatCount(unread)} records could not be read at the end`);
-  // Errors, lost writes and stale reads are what such a metric counts.
+  // Outcome metrics count errors, lost writes and stale reads, so errors do not invalidate them.
   if (metric.kind === "outcome") return problems;
   if (metric.kind !== "cost" && row.loop.kind === "open" && row.loop.invalid) {
     add("invalid", "invalid: the load generator was the bottleneck");
   }
   if (row.errors > 0) {
     const failed = `${formatCount(row.errors)} operations failed`;
-    // Injected faults make operations fail on purpose. A rate counts only those that succeeded,
-    // except in older rows, but a percentile would hide the others.
+    // Injected faults make operations fail on purpose. Throughput counts only successful operations
+    // (except in older rows), so it stays valid, but a latency percentile would hide the failures.
     const isHidden = metric.kind === "latency" || row.succeeded === undefined;
     if (isAllFailed(row)) add("errors", "all operations failed");
     else if (!row.faults?.length) add("errors", failed);
@@ -48,7 +48,8 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   }
   const otherWork = row.incomparable ?? findMissedReads(row);
   add("not comparable", otherWork && `not comparable: ${otherWork}`);
-  // It has done less work than the others, and on a smaller store if it inserted.
+  // A run that was cut short did less work than the other runs, and on a smaller store if the
+  // workload inserts records.
   add("time limit", row.cutShortOf !== undefined && "ended by the time limit");
   const isEarly = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
   add("compactions behind", isEarly && isBehind(row) && "compactions were behind");
@@ -57,8 +58,9 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
 }
 
 /**
- * Returns why the runs of an entry may not be compared by a metric; undefined if they may. One
- * unusable run excludes the entry, because the remaining runs would be its lucky ones.
+ * Returns why the runs of an entry must not be compared by a metric, or undefined if they are
+ * usable. One unusable run excludes the whole entry, because keeping only the other runs would bias
+ * the result in its favour.
  */
 export function findProblem(rows: readonly Row[], metric: Metric): RowProblem | undefined {
   for (const row of rows) {
@@ -75,7 +77,10 @@ const READS_EXISTING_RECORDS = /^(?:workload[a-f]|mix)\b/;
 /** After a random fill, db_bench's random reads find about two thirds of their keys. */
 const READS_SOME_RECORDS = /^readrandom\b/;
 
-/** A command that renames the workload of a row stores this as `incomparable`. */
+/**
+ * Returns a reason if too many reads found no record. The check depends on the workload's name, so
+ * a command that renames the workload stores the reason in the row's `incomparable` field.
+ */
 export function findMissedReads({
   benchmark,
   perOperation,
@@ -93,20 +98,28 @@ export function findMissedReads({
   return `${Math.ceil(100 * share)} % of the reads found no record`;
 }
 
-/** With more pending compactions than this share of the data, amplification looks too good. */
+/** If pending compactions exceed this fraction of the data size, amplification is understated. */
 const DEBT_MAX = 0.1;
 
-/** Rows of `choose`, which alone have `reopenMs`, have the size of the folder after the start. */
+/**
+ * Only the `choose` command sets `reopenMs`. Its rows have the directory size after the store was
+ * reopened, which is final unless compactions were still pending.
+ */
 function isMeasuredAfterCompactions(row: Row, { name }: Metric): boolean {
   const isDone = row.reopenMs !== undefined && row.compactionLeftBytes === undefined;
   return name === DISK_BYTES.name && isDone;
 }
 
-/** The wait after a run ends when the engine stops working, even if it has compactions left. */
+/**
+ * Returns a reason if significant compaction debt remains after the run. The wait after a run ends
+ * when the engine goes idle, even if compactions are still pending.
+ */
 function findUnpaidDebt(row: Row): string | undefined {
   const { settled, compactionLeftBytes = 0, records, valueBytes } = row;
   const isUnpaid = settled && compactionLeftBytes > DEBT_MAX * records * valueBytes;
-  return isUnpaid ? `it left ${formatBytes(compactionLeftBytes)} of compactions undone` : undefined;
+  return isUnpaid
+    ? `${formatBytes(compactionLeftBytes)} of compactions were still pending`
+    : undefined;
 }
 
 function isBehind({ samples = [], stats, records, valueBytes, waitForCompactions }: Row): boolean {

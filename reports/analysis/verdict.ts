@@ -1,11 +1,11 @@
-// The verdict: names the fastest store in plain words, as far as the runs support it. Of runs with
-// faults it says who lost what instead (survival.ts).
+// Writes the verdict, which names the fastest store in plain language, as far as the runs support
+// the claim. For runs with faults, it describes what each store lost instead (survival.ts).
 //
-//  1. The metric is the rate in closed loop, with pending compactions if all stores report them,
-//     and the p99 of the response time in open loop, where the load is given.
-//  2. Groups that are unusable for this metric are excluded, each with the reason.
+//  1. In closed loop, the metric is throughput, including the time for pending compactions if all
+//     stores report it. In open loop, where the load is fixed, it is the p99 response time.
+//  2. Groups that are unusable for this metric are excluded, and the reason is reported.
 //  3. With fewer than two groups left, or fewer than RANKING_RUNS_MIN runs, nothing is ranked.
-//  4. `rank` orders the others, at the default error rate and margin.
+//  4. `rank` orders the remaining groups, with the default error rate and margin.
 
 import { listOf } from "../text/choice-sentences.ts";
 import { formatNanoseconds, formatRate } from "../text/format.ts";
@@ -20,7 +20,7 @@ import { type Ranking, rank } from "./ranking.ts";
 /** Number of runs that each group needs for a ranking. */
 export const RANKING_RUNS_MIN = 3;
 
-/** Groups that share a place, from the best. */
+/** The groups that share one rank, best first. */
 export type Place = readonly RankedGroup[];
 
 export interface RankedGroup {
@@ -30,21 +30,24 @@ export interface RankedGroup {
 
 export interface SetVerdict {
   readonly set: ComparisonSet;
-  /** Places from the best; empty when nothing is ranked. */
+  /** The groups by rank, best first; empty if nothing is ranked. */
   readonly places: readonly Place[];
   /** One or more sentences of plain text. */
   readonly text: string;
-  /** Its last sentence, after a space: who was left out, and why; empty if nobody was. */
+  /**
+   * The last sentence of `text`, with a leading space, which lists the excluded groups and the
+   * reasons. Empty if no group was excluded.
+   */
   readonly notRanked: string;
   /** The metric that ranks the set. */
   readonly metric: Metric;
-  /** Compares two groups as the ranking did. Returns undefined unless both have a place. */
+  /** Compares two groups as the ranking did. Returns undefined unless both were ranked. */
   compare(a: Group, b: Group): Comparison | undefined;
 }
 
 type Compared = Pick<ComparisonSet, "open" | "groups">;
 
-/** Step 1. A store that is not ranked anyway does not decide by what the others are ranked. */
+/** Chooses the metric to rank by (step 1 above). Unrankable stores do not affect the choice. */
 export function chooseRankingMetric({ open, groups }: Compared): Metric {
   if (open) return P99;
   const usable = groups.filter((group) => unrankable(group, OPS_PER_SEC) === undefined);
@@ -53,14 +56,17 @@ export function chooseRankingMetric({ open, groups }: Compared): Metric {
   return isKnown && rows.some(({ settled }) => settled) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
 }
 
-/** The values that rank a group within its set. The harness has no compactions to wait for. */
+/**
+ * Returns the median and range of the metric that ranks a group within its set. A group that
+ * measures only the harness has no compactions to wait for, so it uses plain throughput.
+ */
 export function rankingFigure(set: ComparisonSet, group: Group): Spread | undefined {
   const metric = set.open ? P99 : chooseRankingMetric(set);
   const isPlain = !set.open && measuresHarness(group.subject);
   return spread(group.rows.map((isPlain ? OPS_PER_SEC : metric).read));
 }
 
-/** Step 2. Returns the reason to exclude a group; undefined if it may be ranked. */
+/** Returns the reason to exclude a group (step 2 above), or undefined if it may be ranked. */
 export function unrankable(group: Group, metric: Metric): string | undefined {
   if (measuresHarness(group.subject)) return "it measures the harness, not a store";
   const problem = findGroupProblem(group, metric);
@@ -69,7 +75,7 @@ export function unrankable(group: Group, metric: Metric): string | undefined {
   return metric.kind === "latency" ? "no latencies recorded" : "not measured";
 }
 
-/** Step 4, for those of the groups that may be ranked by the metric. */
+/** Ranks the groups that are usable for the metric (step 4 above). */
 export function rankGroups(
   groups: readonly Group[],
   metric: Metric,
@@ -80,11 +86,11 @@ export function rankGroups(
   return rank(samples, { better: metric.better ?? "higher", errorRate });
 }
 
-/** Ranks the groups of one comparison set, or says why it cannot. */
+/** Ranks the groups of one comparison set, or explains why they cannot be ranked. */
 export function setVerdict(set: ComparisonSet): SetVerdict {
   const metric = chooseRankingMetric(set);
   const unranked = { set, metric, places: [], compare: () => undefined };
-  // What survived matters then, and how fast the rest was does not.
+  // In a run with faults, the verdict is about what survived, not about speed.
   const survival = survivalText(set);
   if (survival !== undefined) return { ...unranked, text: survival, notRanked: "" };
   const kept: Group[] = [];
@@ -109,16 +115,17 @@ export function setVerdict(set: ComparisonSet): SetVerdict {
   return { set, ...ranked, text, notRanked };
 }
 
-/** Returns the groups that may be the best. A single one is better than all others. */
+/** Returns the groups that may be the best. If it returns only one, that group beats all others. */
 export function listContenders({ places: [first = []], compare }: SetVerdict): Group[] {
   const groups = first.map(({ group }) => group);
   const isBehind = (a: Group, b: Group) => a !== b && compare(a, b)!.verdict === "worse";
   const unbeaten = groups.filter((group) => !groups.some((other) => isBehind(group, other)));
-  // The only unbeaten group has no lead if it is inconclusive against one that another has beaten.
+  // A single unbeaten group is not a clear leader if its comparison with some other group is
+  // inconclusive, even if a third group has beaten that one.
   return unbeaten.length > 1 ? unbeaten : groups.filter((group) => !isBehind(group, groups[0]!));
 }
 
-/** The summary at the top of the report, over all sets. */
+/** Returns the summary at the top of the report, which covers all comparison sets. */
 export function overallVerdict(verdicts: readonly SetVerdict[]): string {
   if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
   if (verdicts.length === 1) return verdicts[0]!.text;
@@ -134,8 +141,9 @@ export function overallVerdict(verdicts: readonly SetVerdict[]): string {
 }
 
 /**
- * Among ten comparisons of equal stores, one false lead is no surprise. So k leads in m comparisons
- * count only if they hold at k / m of the error rate (Benjamini and Hochberg, 1995).
+ * Controls the false discovery rate: among ten comparisons of equal stores, one false lead is
+ * likely. So k leads in m comparisons count only if they hold at k / m of the error rate (Benjamini
+ * and Hochberg, 1995).
  */
 function confirmLeads(led: readonly SetVerdict[], comparisons: number): readonly SetVerdict[] {
   const errorRate = DEFAULT_ERROR_RATE * (led.length / comparisons);
@@ -146,7 +154,9 @@ function confirmLeads(led: readonly SetVerdict[], comparisons: number): readonly
   return confirmed.length === led.length ? led : confirmLeads(confirmed, comparisons);
 }
 
-/** Names who led where, the most frequent first, and then the sets without a leader. */
+/**
+ * Lists the sets that each store led, most frequent leader first, then the sets without a leader.
+ */
 function describeLeaders(ranked: readonly SetVerdict[]): string {
   const listTitles = (some: readonly SetVerdict[]) => some.map(({ set }) => set.title).join(", ");
   const tied = ranked.filter(({ places }) => places[0]!.length > 1);
@@ -157,7 +167,7 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
   leaders.sort((a, b) => b[1].length - a[1].length);
   const count = ranked.length;
   const all = count === 2 ? "both" : `all ${count}`;
-  const of = count === 1 ? "the one ranked comparison" : `${all} ranked comparisons`;
+  const of = count === 1 ? "the only ranked comparison" : `${all} ranked comparisons`;
   if (leaders.length === 1 && tied.length === 0) {
     return `${leaders[0]![0]} led in ${of}: ${listTitles(led)}.`;
   }
@@ -177,14 +187,17 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
     parts.push(`the result is inconclusive in ${open.length} (${listTitles(open)})`);
   }
   if (doubtful.length > 0) {
-    const chance = `chance can explain the lead in ${doubtful.length} (${listTitles(doubtful)})`;
+    const chance = `the lead may be due to chance in ${doubtful.length} (${listTitles(doubtful)})`;
     parts.splice(leaders.length, 0, chance);
   }
   const none = leaders.length === 0 ? "No store led. " : "";
   return `${none}Of ${count} ranked comparisons, ${parts.join("; ")}${needed}.`;
 }
 
-/** Names the set that is cheapest to decide, which the most expensive one would hide. */
+/**
+ * Describes how many runs would decide the inconclusive sets. It names the set that needs the
+ * fewest runs, which reporting only the maximum would hide.
+ */
 function describeRunsOfSets(
   open: readonly SetVerdict[],
   findOpen: (verdict: SetVerdict) => readonly Comparison[],
@@ -197,7 +210,7 @@ function describeRunsOfSets(
   const ofFirst = describeRunsNeeded(findOpen(sorted[0]!));
   if (fewest === most) return ofFirst;
   const ofAll = most < RUNS_NEEDED_MAX ? `about ${most}` : `${most} or more`;
-  return `${ofFirst} ${sorted[0]!.set.title}, and ${ofAll} all of them`;
+  return `for ${sorted[0]!.set.title}, ${ofFirst}; deciding all of them needs ${ofAll} runs`;
 }
 
 function noRanking(verdicts: readonly SetVerdict[]): string {
@@ -205,10 +218,10 @@ function noRanking(verdicts: readonly SetVerdict[]): string {
   const runs = Math.max(...groups.map((group) => group.rows.length));
   if (new Set(groups.map((group) => group.subject.name)).size === 1) {
     const name = groups[0]!.subject.name;
-    return `Figures of ${name}, ${runsText(runs)} of each benchmark; nothing to rank it against.`;
+    return `Results for ${name}, ${runsText(runs)} of each benchmark; nothing to rank it against.`;
   }
   if (runs < RANKING_RUNS_MIN) return tooFewRuns(runs, isVirtual(groups));
-  return "Figures without a ranking; each section below says why.";
+  return "No ranking; each section below explains why.";
 }
 
 function rankingObstacle(kept: readonly Group[]): string | undefined {
@@ -220,35 +233,38 @@ function rankingObstacle(kept: readonly Group[]): string | undefined {
   }
   const recorded = kept.filter(({ rows }) => rows[0]!.latencyNs !== undefined).length;
   if (recorded > 0 && recorded < kept.length) {
-    return "No ranking: latencies were recorded for some stores only, and recording costs time.";
+    return (
+      "No ranking: latencies were recorded for only some of the " +
+      "stores, and recording adds overhead."
+    );
   }
   if (fewest >= RANKING_RUNS_MIN) return undefined;
   if (fewest === Math.max(...runs)) return tooFewRuns(fewest, isVirtual(kept));
   const short = kept.filter(({ rows }) => rows.length < RANKING_RUNS_MIN);
-  const names = short.map(({ subject, rows }) => `${subject.name} ${runsText(rows.length)}`);
+  const names = short.map(({ subject, rows }) => `${subject.name} has ${runsText(rows.length)}`);
   const found = names.join(", ");
-  return `No ranking: it needs ${RANKING_RUNS_MIN} runs of each, and there are of ${found}.`;
+  return `No ranking: each store needs ${RANKING_RUNS_MIN} runs, but ${found}.`;
 }
 
-/** Whether all runs were in virtual time, which has no load of a machine. */
+/** Returns whether all runs were simulated in virtual time, where machine load has no effect. */
 export function isVirtual(groups: readonly Group[]): boolean {
   return groups.every(({ rows }) => rows.every(({ target }) => target === "sim"));
 }
 
 function tooFewRuns(runs: number, areVirtual: boolean): string {
   const one = areVirtual
-    ? "in virtual time another seed gives other values"
-    : "one run does not show how far runs differ";
-  const why = runs === 1 ? one : `${runs} runs say too little about how far runs differ`;
-  const remedy = `A ranking needs ${RANKING_RUNS_MIN} runs of each.`;
-  return `Figures from ${runsText(runs)} of each, and no ranking: ${why}. ${remedy}`;
+    ? "a simulated run gives different values with a different seed"
+    : "a single run does not show the run-to-run variation";
+  const why = runs === 1 ? one : `${runs} runs are too few to estimate the run-to-run variation`;
+  const remedy = `A ranking needs ${RANKING_RUNS_MIN} runs of each store.`;
+  return `Results from ${runsText(runs)} of each store, not ranked: ${why}. ${remedy}`;
 }
 
 function runsText(runs: number): string {
   return runs === 1 ? "1 run" : `${runs} runs`;
 }
 
-// The sentences of a ranking
+// Describing a ranking
 
 type Ranked = Pick<SetVerdict, "metric" | "places" | "compare">;
 
@@ -257,7 +273,7 @@ interface Pair extends Comparison {
   readonly b: string;
 }
 
-/** Compares each group of a place with each one after it. */
+/** Compares every pair of groups that share a rank. */
 function comparePairs({ compare }: Ranked, place: Place): Pair[] {
   return place.flatMap(({ group: a }, i) => {
     return place.slice(i + 1).map(({ group: b }) => {
@@ -313,13 +329,18 @@ function describeSharedPlace(ranked: Ranked, place: Place): string {
   const open = findInconclusive(pairs);
   if (open.length > 0) return ` (their order is inconclusive; ${describeRunsNeeded(open)})`;
   const areAll = pairs.every(({ verdict }) => verdict === "equivalent");
-  return areAll ? `, which are ${EQUIVALENT}` : `, of which neighbours are ${EQUIVALENT}`;
+  return areAll ? `, which are ${EQUIVALENT}` : `, where adjacent stores are ${EQUIVALENT}`;
 }
 
-/** A longer list of the decided pairs of a shared first place would hide the verdict. */
+/**
+ * The most conclusive pairs to list for a tied first place; a longer list would bury the verdict.
+ */
 const DECIDED_PAIRS_MAX = 6;
 
-/** Says how the first group compares with its rivals, and which pairs are decided all the same. */
+/**
+ * Describes how the first group compares with the groups tied with it, and lists any pairs within
+ * the tie that do differ conclusively.
+ */
 function describeTie(ranked: Ranked): string {
   const ofFirst = compareWithFirst(ranked);
   const sentences = (["equivalent", "inconclusive"] as const).flatMap((verdict) => {
@@ -339,12 +360,15 @@ function describeTie(ranked: Ranked): string {
     const wins = [...Map.groupBy(decided, ({ winner }) => winner)].map(([winner, pairs]) => {
       return `${winner} is ahead of ${listOf(pairs.map(({ loser }) => loser))}`;
     });
-    sentences.push(`Decided: ${wins.join("; ")}.`);
+    sentences.push(`Conclusive: ${wins.join("; ")}.`);
   }
   return sentences.join(" ");
 }
 
-/** Returns sentences, each after a space, about what the intervals of rankings do not cover. */
+/**
+ * Returns caveats about what the confidence intervals do not cover. Each sentence has a leading
+ * space.
+ */
 export function listAssumptions(rankings: readonly Ranked[]): string {
   const all = rankings.map(({ metric, places }) => {
     return { metric, groups: places.flat().map(({ group }) => group) };
@@ -362,4 +386,4 @@ export function listAssumptions(rankings: readonly Ranked[]): string {
 }
 
 export const NOT_INTERLEAVED =
-  "Runs of different results were not interleaved, so a difference may be the machine's.";
+  "Runs from different results were not interleaved, so a difference may be caused by the machine.";

@@ -1,11 +1,11 @@
-// The points of a chart as CSV, for plotting programs.
+// Exports the data points of a chart as CSV, for plotting programs.
 
 import type { ChartSpec, LineChart } from "../page/chart-spec.ts";
 import { formatCsv } from "./csv-text.ts";
 
 type Cells = readonly (string | number | undefined)[];
 
-/** Undefined for charts that are no points. */
+/** Returns the CSV, or undefined for heat maps and comparison tables, which have no data points. */
 export function chartPoints(spec: ChartSpec, chosen: readonly number[]): string | undefined {
   if (spec.kind === "heat" || spec.kind === "compare") return undefined;
   if (spec.kind === "bars") {

@@ -1,4 +1,4 @@
-// The claims of a result for the page of a CI job (Markdown) and for its test reports (JUnit).
+// Formats the claims of a result for CI: Markdown for the job summary, JUnit XML for test reports.
 
 import type { JudgedClaim } from "../model/claims.ts";
 import { CLAIM_HEAD, claimRows } from "../text/claim-text.ts";
@@ -11,7 +11,7 @@ export function claimsMarkdown(claims: readonly JudgedClaim[]): string {
   return `${rows.map(line).join("\n")}\n`;
 }
 
-/** A claim that fails is a failure; one that is undecided is skipped. */
+/** Reports a failed claim as a test failure, and an undecided claim as a skipped test. */
 export function claimsJunit(claims: readonly JudgedClaim[]): string {
   const outcomes = { holds: "ok", fails: "failure", undecided: "skipped" } as const;
   const tests = claims.map((claim) => {

@@ -8,9 +8,10 @@ export function formatCsv(records: readonly (readonly unknown[])[]): string {
 }
 
 /**
- * Spreadsheets run a cell that starts like a formula, and an engine's name may come from anybody:
- * such text gets an apostrophe in front. Where a comma is a decimal point, a semicolon, a tab or a
- * line end within a text starts a cell as well. Numbers are not touched.
+ * Guards against CSV injection. Spreadsheets evaluate a cell that starts like a formula, and text
+ * such as an engine's name is untrusted, so such text is prefixed with an apostrophe. In locales
+ * with a decimal comma, a semicolon, tab or line break inside the text also starts a new cell.
+ * Numbers are not changed.
  */
 function guardFormula(text: string): string {
   const started = /^[\t\r\n]/.test(text) ? `'${text}` : text;

@@ -1,6 +1,6 @@
-// A result as tables for spreadsheets and statistics programs: one row per run and operation, one
-// per interval, one per event, one per sample. Units stand in the names of the columns; an absent
-// figure is an empty cell.
+// Exports results as CSV for spreadsheets and statistics programs. There is a file with one line
+// per run and operation, and files with one line per interval, event or sample. Column names
+// include the unit, and a missing value is an empty cell.
 
 import { measuredOf } from "../analysis/computed.ts";
 import { costFigures } from "../analysis/costs.ts";
@@ -35,7 +35,7 @@ import type {
 } from "../model/result.ts";
 import { formatCsv } from "./csv-text.ts";
 
-/** Value of the column `operation` in the row over all operations. */
+/** The value of the `operation` column in the line that aggregates all operations. */
 const OVERALL = "OVERALL";
 
 const LATENCY_FIGURES: readonly (keyof Latency)[] = ["mean", "p50", "p95", "p99", "p999", "max"];
@@ -50,7 +50,7 @@ const CLUSTER: readonly Exclude<keyof ClusterSettings, ByCentre>[] = [
   ...(["fanOut", "repair", "sloppy", "wanMs", "latency"] as const),
 ];
 
-/** Plain numbers of `staleness`, by field name; nested ones follow below. */
+/** The numeric fields of `staleness`. Its nested fields are exported separately. */
 const COUNTS: readonly Exclude<
   keyof Staleness,
   "interval" | "centres" | "behindMs" | "predicted"
@@ -59,14 +59,14 @@ const COUNTS: readonly Exclude<
   ...(["lostUpdates", "ownWritesMissed", "readsGoneBack"] as const),
 ];
 
-/** Metrics whose columns are older than the table of metrics, and keep their names. */
+/** Metrics that already have a column whose name predates METRICS and must not change. */
 const HAS_COLUMN: ReadonlySet<string> = new Set([
   ...["opsPerSec", "settledOpsPerSec", "cpuNs", "staleReads", "availability", "errors"],
   ...LATENCY_FIGURES,
   ...Object.keys(costFigures({})),
 ]);
 
-/** All other measured metrics, by the names of their columns. */
+/** All other measured metrics, keyed by column name. */
 const METRIC_COLUMNS = new Map(
   METRICS.filter(({ name, computedBy }) => !HAS_COLUMN.has(name) && computedBy === undefined).map(
     (metric) => [metric.unit === "ns" ? `${metric.name}Ns` : metric.name, metric],
@@ -131,7 +131,7 @@ const RUN_COLUMNS: readonly string[] = [
   "concurrency",
 ];
 
-/** Last columns, which tell runs apart that have the same number. */
+/** The last columns of a file, which distinguish runs that have the same run number. */
 const SETTING_COLUMNS: readonly (keyof Setting)[] = ["setting", "conditions"];
 
 const EVENT_COLUMNS: readonly string[] = [
@@ -154,7 +154,7 @@ const INTERVAL_COLUMNS: readonly string[] = [
   ...SETTING_COLUMNS,
 ];
 
-/** Figures of which medians.csv has the lowest and the highest run too. */
+/** The columns for which medians.csv also has the minimum and maximum over the runs. */
 const RANGED: readonly string[] = [
   ...["opsPerSec", "settledOpsPerSec"],
   ...[...latencyColumns("service"), ...latencyColumns("response")],
@@ -165,9 +165,9 @@ const RANGE_COLUMNS = RANGED.flatMap((name) => [
 ]);
 
 /**
- * One line per run and operation, after a line for all operations of the run (`OVERALL`).
+ * Formats rows.csv. Each run has a line for all operations (`OVERALL`), then a line per operation.
  *
- * @param labels one for each result, for the column `result`.
+ * @param labels the value of the `result` column for each result.
  */
 export function rowsCsv(all: readonly Result[], labels: readonly string[]): string {
   const results = all.map(measuredOf);
@@ -179,14 +179,14 @@ export function rowsCsv(all: readonly Result[], labels: readonly string[]): stri
       for (const line of rowLines(row, labels[index]!, result)) lines.push({ ...line, ...setting });
     }
   });
-  // Each experiment names its own factors.
+  // The factor columns differ from one experiment to another.
   const rows = results.flatMap((result) => result.rows);
   const factors = new Set(rows.flatMap((row) => Object.keys(factorCells(row))));
   const columns = [...ROW_COLUMNS, ...factors, ...SETTING_COLUMNS];
   return withComputed(lines, columns, computedLines(all, labels));
 }
 
-/** The runs that measured nothing: only what tells them apart, and what was computed. */
+/** Returns a line for each computed (not measured) run, with only its identity and its values. */
 function computedLines(results: readonly Result[], labels: readonly string[]): Line[] {
   return results.flatMap(({ kind, startedAt, seed, rows }, i) => {
     const computed = rows.filter(({ figures }) => figures !== undefined);
@@ -204,7 +204,7 @@ function computedLines(results: readonly Result[], labels: readonly string[]): L
   });
 }
 
-/** Leaves out the columns of measured runs where there are none. */
+/** Formats measured and computed lines. Omits the measurement columns if all lines are computed. */
 function withComputed(
   lines: readonly Line[],
   columns: readonly string[],
@@ -221,14 +221,14 @@ const ENDS: Readonly<Record<string, (...values: number[]) => number>> = {
 };
 
 /**
- * The medians of rows.csv over the repeats of a setting, as the page shows them: one line per
- * setting and operation.
+ * Formats medians.csv: the medians of rows.csv over the repeats of a setting, as the HTML report
+ * shows them, with one line per setting and operation.
  *
- *  1. Repeats are the groups that the page compares (groups.ts); a failed run is in none.
- *  2. A text is kept where all runs agree on it, and left empty where they do not.
- *  3. The interval of stale reads spans those of all runs, and the problems are those of all.
+ *  1. Repeats are grouped as in the report (groups.ts). Failed runs are excluded.
+ *  2. A text cell is kept if it is equal in all runs, and is left empty otherwise.
+ *  3. The interval for stale reads spans the intervals of all runs, and `problems` covers all runs.
  *
- * @param labels one for each result, for the column `result`
+ * @param labels the value of the `result` column for each result.
  */
 export function mediansCsv(all: readonly Result[], labels: readonly string[]): string {
   const results = all.map(measuredOf);
@@ -248,13 +248,20 @@ export function mediansCsv(all: readonly Result[], labels: readonly string[]): s
       const line = medianOf(each);
       const isPredicted = line.predictedStaleFraction !== undefined;
       const predictionRmse = isPredicted ? rmse : undefined;
-      const own = { setting: store, conditions, run: undefined, runs: each.length };
-      return { ...line, ...own, problems, predictionRmse, ...rangesOf(each) };
+      const identity = { setting: store, conditions, run: undefined, runs: each.length };
+      return { ...line, ...identity, problems, predictionRmse, ...rangesOf(each) };
     });
   });
   const factors = new Set(groups.flatMap(({ rows }) => rows.flatMap(factorNames)));
-  const own = ROW_COLUMNS.map((name) => (name === "run" ? "runs" : name));
-  const columns = ["setting", ...own, "predictionRmse", ...factors, ...RANGE_COLUMNS, "conditions"];
+  const rowColumns = ROW_COLUMNS.map((name) => (name === "run" ? "runs" : name));
+  const columns = [
+    "setting",
+    ...rowColumns,
+    "predictionRmse",
+    ...factors,
+    ...RANGE_COLUMNS,
+    "conditions",
+  ];
   const bySetting = Map.groupBy(computedLines(all, labels), ({ result, benchmark, ...line }) => {
     return JSON.stringify([result, benchmark, ...factorsIn(line)]);
   });
@@ -298,7 +305,7 @@ function rangesOf(lines: readonly Line[]): Line {
   return Object.fromEntries(cells);
 }
 
-/** One line per interval of each run, warm-up included and marked. */
+/** Formats intervals.csv: one line per interval of each run. Warm-up intervals are flagged. */
 export function intervalsCsv(results: readonly Result[], labels: readonly string[]): string {
   const settingOf = settingsOf(results);
   const lines: Line[] = [];
@@ -310,7 +317,7 @@ export function intervalsCsv(results: readonly Result[], labels: readonly string
   return toCsv(lines, INTERVAL_COLUMNS);
 }
 
-/** One line per event of each run. */
+/** Formats events.csv: one line per event of each run. */
 export function eventsCsv(results: readonly Result[], labels: readonly string[]): string {
   const settingOf = settingsOf(results);
   const lines: Line[] = [];
@@ -322,7 +329,7 @@ export function eventsCsv(results: readonly Result[], labels: readonly string[])
   return toCsv(lines, EVENT_COLUMNS);
 }
 
-/** One line per sample of the engine's own figures, for each run. */
+/** Formats samples.csv: one line per sample of the engine's own statistics, for each run. */
 export function samplesCsv(results: readonly Result[], labels: readonly string[]): string {
   const settingOf = settingsOf(results);
   const lines: Line[] = [];
@@ -352,7 +359,7 @@ function latencyCells(clock: string, latency: Latency | undefined): Line {
   return cells;
 }
 
-/** The run as a whole (`OVERALL`), and then each of its operations. */
+/** Returns the `OVERALL` line of a run, followed by a line for each operation. */
 function rowLines(row: Row, label: string, result: Result): Line[] {
   const open = row.loop.kind === "open" ? row.loop : undefined;
   const head: Line = {
@@ -457,7 +464,7 @@ function runCells(row: Row, label: string, settingOf: (row: Row) => Setting): Li
 }
 
 function toCsv(lines: readonly Line[], columns: readonly string[]): string {
-  // As arrays: csv-stringify searches each name of an object for a path, which takes longer.
+  // Pass arrays, not objects: csv-stringify parses every object key as a path, which is slow.
   const records = lines.map((line) => columns.map((name) => line[name]));
   return formatCsv([columns, ...records]);
 }
@@ -477,7 +484,7 @@ function clusterCells({ cluster }: Pick<Row, "cluster">): Line {
   };
 }
 
-/** Target, faults, availability, staleness and failure of a run. */
+/** Returns the cells for the target, faults, availability, staleness and failure of a run. */
 function outcomeCells(row: Partial<Row>): Line {
   const { target, faults, availability, staleness, failure } = row;
   const { interval, centres, behindMs, predicted, promise, linearizable } = staleness ?? {};
@@ -503,19 +510,19 @@ function outcomeCells(row: Partial<Row>): Line {
   };
 }
 
-/** A column for each factor: `factorClients`. */
+/** Returns a cell for each factor, in a column such as `factorClients`. */
 function factorCells({ factors }: Pick<Row, "factors">): Line {
   const cells = Object.entries(factors ?? {});
   return Object.fromEntries(cells.map(([name, value]) => [columnName("factor", name), value]));
 }
 
-/** `kill of=n1,n2 atMs=5000 forMs=10000` */
+/** Formats a fault, for example `kill of=n1,n2 atMs=5000 forMs=10000`. */
 function faultCell({ kind, of, atMs, forMs }: RowFault): string {
   const lasts = forMs === undefined ? "" : ` forMs=${forMs}`;
   return `${kind} of=${of.join(",")} atMs=${atMs}${lasts}`;
 }
 
-/** `OK=5; ERROR=1`; undefined for an absent record. */
+/** Formats a record as `OK=5; ERROR=1`. Returns undefined if the record is absent. */
 function pairs(values: Readonly<Record<string, Cell>> | undefined): Cell {
   if (values === undefined) return undefined;
   return Object.entries(values)

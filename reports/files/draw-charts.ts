@@ -1,9 +1,9 @@
-// The charts of a report as files for papers, drawn by the script of the page on a canvas that
-// writes SVG and PDF.
+// Exports the charts of a report as SVG and PDF files for papers. They are drawn by the report
+// page's own script, on a canvas that produces vector output.
 //
-//  1. A chart is laid out for a width in pixels, of which a millimetre has four: in a column of
-//     85 mm its letters then have 8.5 points.
-//  2. The file has this width in millimetres, and its text stays text.
+//  1. A chart is laid out at four pixels per millimetre, which gives 8.5-point text in an 85 mm
+//     column.
+//  2. The file declares its width in millimetres, and text is stored as text, not as outlines.
 
 import { Chart, Interaction, registerables } from "chart.js";
 import * as helpers from "chart.js/helpers";
@@ -17,7 +17,7 @@ export interface DrawnChart {
   readonly pdf: Buffer;
 }
 
-/** What is used of `page/client/drawing.ts`, which is compiled for browsers. */
+/** The functions used from `page/client/drawing.ts`, which is compiled separately for browsers. */
 interface Drawing {
   liveOf(spec: ChartSpec): { readonly chosen: number[] };
   configOf(live: object, themeNow: () => ChartTheme): ConstructorParameters<typeof Chart>[1];
@@ -30,9 +30,10 @@ const BAR_PX = 30;
 const BARS_FRAME_PX = 60;
 
 /**
- * Rejects with ReportError REPORT_PACKAGE if the package that draws is not installed.
+ * Draws each chart as SVG and PDF. Rejects with ReportError REPORT_PACKAGE if the optional canvas
+ * package is not installed.
  *
- * @param options by the index of a chart, the options that are chosen in it
+ * @param options for each chart, the index of the selected option in each of its controls.
  */
 export async function drawCharts(
   specs: readonly ChartSpec[],
@@ -61,7 +62,7 @@ export async function drawCharts(
     const document = new PDFDocument({ title: spec.title });
     const page = document.beginPage(width * scale, height * scale);
     page.scale(scale, scale);
-    // Chart.js would undo the scale.
+    // Disable the transform methods, or Chart.js would reset the scale.
     draw(Object.assign(page, { setTransform: () => {}, resetTransform: () => {} }));
     document.endPage();
     return {
@@ -79,7 +80,7 @@ function heightOf(spec: ChartSpec, width: number): number {
 
 const DASHES = ["solid", "dashed", "dotted", "dash-dotted"] as const;
 
-/** Lines that differ in colour alone get dashes of their own, as paper may be grey. */
+/** Gives distinct dash patterns to lines that differ only in colour, for greyscale printing. */
 function inGrey(spec: ChartSpec): ChartSpec {
   if (!("series" in spec) || spec.series.some(({ dash }) => dash !== "solid")) return spec;
   const slots = [...new Set(spec.series.map(({ slot }) => slot))];
@@ -94,19 +95,23 @@ async function loadCanvas() {
     return await import("@napi-rs/canvas");
   } catch (cause) {
     const cure = "npm install @napi-rs/canvas";
-    const message = `charts are drawn by the package @napi-rs/canvas, which does not load: ${cure}`;
+    const message =
+      "drawing charts requires the package @napi-rs/canvas, " + `which failed to load: ${cure}`;
     throw new ReportError("REPORT_PACKAGE", message, undefined, cause);
   }
 }
 
 async function loadDrawing(): Promise<Drawing> {
   Chart.register(...registerables);
-  // The script finds the library where the page has it.
+  // The client script expects Chart.js as a global, as it is in the browser.
   Object.assign(globalThis, { Chart: Object.assign(Chart, { helpers, Interaction }) });
   return import(new URL("../page/client/drawing.ts", import.meta.url).href);
 }
 
-/** @param id makes names unique on a page that has several charts */
+/**
+ * Sets the size of the SVG in millimetres, and prefixes its element IDs with `id` so that they stay
+ * unique on a page with several charts.
+ */
 function inMillimetres(svg: Buffer, sizes: readonly number[], id: string): Buffer {
   const [width, height] = sizes.map((px) => `${Number((px / PX_PER_MM).toFixed(2))}mm`);
   const frame = `width="${width}" height="${height}" viewBox="0 0 ${sizes.join(" ")}"`;

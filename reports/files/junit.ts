@@ -1,4 +1,4 @@
-// Verdicts as a test report in the form of JUnit, which CI systems read.
+// Formats verdicts as a JUnit XML test report, which CI systems can display.
 
 import { markupText, oneLine } from "../text/plain-text.ts";
 

@@ -11,15 +11,18 @@ export interface PercentileTextOptions {
   readonly valueUnitRatio?: number;
   /** Rows per halving of the distance to 100 %; at least 1, the default is 5. */
   readonly ticksPerHalfDistance?: number;
-  /** `text` (the default) ends with mean, deviation, maximum and the size; `csv` does not. */
+  /** `text` (the default) ends with the mean, deviation, maximum and counts; `csv` does not. */
   readonly format?: "text" | "csv";
 }
 
-/** @throws HistogramError HDR_OPTION when the ratio is not above 0 or the ticks are below 1. */
+/** @throws HistogramError HDR_OPTION if the ratio is not positive or the tick count is below 1. */
 export function percentileText(histogram: Histogram, options: PercentileTextOptions = {}): string {
   const ratio = options.valueUnitRatio ?? 1;
   if (!(ratio > 0 && ratio < Infinity)) {
-    throw new HistogramError("HDR_OPTION", `value unit ratio: ${ratio}, not above 0`);
+    throw new HistogramError(
+      "HDR_OPTION",
+      `the value unit ratio must be a finite number greater than 0, got ${ratio}`,
+    );
   }
   const csv = options.format === "csv";
   const digits = histogram.significantDigits;
@@ -56,7 +59,9 @@ interface LevelTexts {
   readonly inverse: string;
 }
 
-/** All histograms have the same levels, and their texts take most of the time. */
+/**
+ * A cache: all histograms use the same percentile levels, and formatting them dominates the cost.
+ */
 const known = new Map<number, LevelTexts>();
 
 function levelTexts(percentile: number): LevelTexts {

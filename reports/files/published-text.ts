@@ -1,4 +1,4 @@
-// Writes a result in the small form that a site keeps (model/published.ts).
+// Serialises a result in the compact form that a results site stores (model/published.ts).
 
 import { NOT_FOUND } from "../analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
@@ -9,7 +9,7 @@ import type { Result, Row } from "../model/result.ts";
 
 export const PUBLISHED_BYTES_WANTED = 50_000;
 
-/** The text of the file. Of a result with very many rows it has fewer figures of each. */
+/** Returns the file's contents. If they would be too large, fewer metrics are kept for each row. */
 export function publishedText(result: Result, publisher: Publisher): string {
   const whole = textOf(slimResult(result, true), publisher);
   const isSmall = Buffer.byteLength(whole) < PUBLISHED_BYTES_WANTED;
@@ -20,7 +20,7 @@ function textOf({ schemaVersion, rows, ...others }: Result, published: Publisher
   const columns = columnsOf(rows);
   const head = { schemaVersion, published, ...others, rowCount: rows.length };
   const sha256 = digestOf({ ...head, columns });
-  // A line for each field and column, which a review can point at.
+  // Write each field and column on its own line, so that a reviewer can comment on it.
   const linesOf = (fields: object) => {
     const given = Object.entries(fields).filter(([, value]) => value !== undefined);
     return given.map((field) => field.map((part) => JSON.stringify(part)).join(":")).join(",\n");
@@ -43,7 +43,7 @@ function slimResult(result: Result, hasDetails: boolean): Result {
   };
 }
 
-/** Figures of engines that a repetition is judged by, and those that claims can name too. */
+/** The engine statistics used to evaluate a reproduction. MORE_STATS are kept if space permits. */
 const STATS = ["durability", "writeAmplification", "diskBytes"];
 const MORE_STATS = ["readAmplification", "bytesWritten", "filterNegatives", "filterFalsePositives"];
 
@@ -53,7 +53,7 @@ function slimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   const debts = [row, ...samples].flatMap(({ stats }) => stats.compactionDebtBytes ?? []);
   const stats = {
     ...Object.fromEntries(names.map((name) => [name, row.stats[name]])),
-    // These two stand for the samples: their mean, and their highest.
+    // These two values replace the samples: the mean space amplification and the peak debt.
     spaceAmplification: SPACE_AMPLIFICATION.read(row),
     compactionDebtBytes: debts.length === 0 ? undefined : Math.max(...debts.map(Number)),
   };
@@ -66,7 +66,7 @@ function slimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
       ...(response && { response }),
     };
   });
-  // Reads that found nothing can make a row unusable, so their counts always stay.
+  // Reads that found no record can make a row unusable, so their counts are always kept.
   const missed = perOperation
     .filter(({ returns }) => returns[NOT_FOUND])
     .map(({ operation, count, returns }) => ({ operation, count, returns }));
@@ -77,7 +77,7 @@ function slimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   return { ...slim, costs: hasDetails ? costs : least };
 }
 
-/** Its figures follow from the rows. */
+/** Drops the measured values of a choice, which can be recomputed from the result's rows. */
 function slimChoice({ harness: _, ...choice }: Choice): Choice {
   const rows = choice.rows.map(({ engine, opsPerSec, durability, misses, wishes, failure }) => {
     return { engine, opsPerSec, durability, misses, wishes, failure };

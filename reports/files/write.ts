@@ -1,19 +1,19 @@
-// The folder of a report: `report.html` for people, and the same figures for programs.
+// Writes a report directory: `report.html` for people, and the same data for programs.
 //
 //   report.html            the report
-//   result.json            the result itself; of several results result-1.json, result-2.json, ...
+//   result.json            the result itself; result-1.json, result-2.json, ... for several
 //   rows.csv               one line per run and operation
-//   medians.csv            the same over the repeats of a setting, and how far predictions were off
+//   medians.csv            medians over the repeats of each setting, and the prediction error
 //   intervals.csv          one line per interval
 //   events.csv             one line per flush, compaction, merge, snapshot or stall of an engine
-//   claims.md, .xml        what was claimed with its verdicts, as Markdown and as a test report
-//   samples.csv            one line per second of what the engines said of themselves
+//   claims.md, .xml        the claims and their verdicts, as Markdown and as JUnit XML
+//   samples.csv            the engines' own statistics, one line per second
 //   histograms/NAME.hlog   interval log of a row by service time, tags are operations
 //   histograms/NAME.hgrm   percentile distribution of a row by service time, in microseconds
 //   histograms/NAME.response.hlog, .hgrm   the same by response time, in open loop
 //
-// NAME is engine, benchmark, the settings and conditions in which runs differ, and run; before it
-// the number of the result where there are several.
+// NAME consists of the engine, the benchmark, the settings and conditions that vary between runs,
+// and the run number. If there are several results, it is prefixed with the result's number.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -42,18 +42,18 @@ export interface HistogramPaths {
 const NANOSECONDS_PER_MICROSECOND = 1000;
 const NAME_LENGTH_MAX = 120;
 
-/** Writes one file, and keeps the earlier one if that fails. */
+/** Writes one file. If the write fails, the previous version of the file is kept. */
 type Save<T> = (path: string, content: T) => void;
 
 /**
- * Writes the report of one result, or the comparison of several. The folder is created; files of an
- * earlier report in it are replaced.
+ * Writes the report of one result, or a comparison of several. Creates the directory if necessary,
+ * and replaces the files of an earlier report in it.
  *
- * @param results at least one.
- * @param save the first for results, the second for all that can be made from them again.
- * @param histograms writes histograms/, perhaps on another thread while this one makes the page.
- * @throws ReportError REPORT_HISTOGRAM when a histogram cannot be decoded, before anything is
- *   written to `report.html`; the errors of node:fs and of `save` as they are.
+ * @param results at least one result.
+ * @param save `saveResult` writes the results; `saveDerived` writes the files derived from them.
+ * @param histograms writes histograms/, possibly on another thread while this one renders the page.
+ * @throws ReportError REPORT_HISTOGRAM if a histogram cannot be decoded, before anything is written
+ *         to `report.html`. Errors from node:fs and from the save functions propagate unchanged.
  */
 export async function writeReport(
   dir: string,
@@ -65,7 +65,7 @@ export async function writeReport(
 ): Promise<ReportPaths> {
   const labels = labelResults(results, options.labels);
   mkdirSync(join(dir, "histograms"), { recursive: true });
-  // The result is written first: everything else can be made from it again.
+  // Write the results first, because everything else can be regenerated from them.
   const resultPaths = results.map((result, i) => {
     const path = join(dir, results.length > 1 ? `result-${i + 1}.json` : "result.json");
     saveResult(path, result);
@@ -94,7 +94,10 @@ export async function writeReport(
   };
 }
 
-/** Asynchronous so that its error is a rejection, beside that of the histograms. */
+/**
+ * This is async so that an error becomes a rejection, which `Promise.all` handles together with any
+ * rejection from writing the histograms.
+ */
 async function textsOf(
   results: readonly Result[],
   labels: readonly string[],
@@ -110,7 +113,7 @@ async function textsOf(
   };
 }
 
-/** Writes histograms/, which exists already. Throws as `writeReport`. */
+/** Writes the files in histograms/, which must exist. Throws the same errors as `writeReport`. */
 export function writeHistograms(
   dir: string,
   results: readonly Result[],
@@ -153,7 +156,10 @@ function* histogramFiles(results: readonly Result[]): Generator<HistogramFile> {
   }
 }
 
-/** The interval log of a row by one clock, without warm-up; absent when nothing was recorded. */
+/**
+ * Formats a row's interval log of service or response times, without the warm-up. Returns undefined
+ * if no histograms were recorded.
+ */
 function intervalLog(result: Result, row: Row, clock: LatencyClock): string | undefined {
   const lines: string[] = [];
   for (const interval of row.intervals) {
@@ -182,16 +188,16 @@ function intervalLog(result: Result, row: Row, clock: LatencyClock): string | un
   const subject = oneLine(`${row.engine}, ${row.benchmark}`);
   const comments = [
     `ringbench: ${subject}, run ${row.run}, ${clock} time in nanoseconds`,
-    "Timestamps are seconds since the start of the row; the warm-up is left out.",
+    "Timestamps are seconds since the start of the row; the warm-up is excluded.",
   ];
   return formatLogHeader({ comments, startTimeMs, baseTimeMs: startTimeMs }) + lines.join("");
 }
 
 /**
- * Returns a file name that is valid on every system and unique even where case is ignored.
+ * Returns a file name that is valid on every platform and unique even if case is ignored.
  *
- * @param end what a long name keeps of its end.
- * @param taken the names so far in lower case, each with the last number that was tried after it.
+ * @param end a suffix that is kept even if the name has to be truncated.
+ * @param taken maps each name in use, in lower case, to the last numeric suffix tried for it.
  */
 function uniqueName(wanted: string, end: string, taken: Map<string, number>): string {
   const start = wanted.replace(/[^A-Za-z0-9._-]+/g, "_").replace(/^[.-]+/, "_");

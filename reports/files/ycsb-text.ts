@@ -1,10 +1,10 @@
-// The output of YCSB's client: `[METRIC], measurement, value` per line as TextMeasurementsExporter
-// writes it, or the array of JSONArrayMeasurementsExporter. Lines about the JVM's garbage collector
-// are left out.
+// Formats a row like the output of YCSB's client: `[METRIC], measurement, value` per line as
+// TextMeasurementsExporter writes it, or the array of JSONArrayMeasurementsExporter. Lines about
+// the JVM's garbage collector are left out.
 //
 //  1. Each row starts with run time and throughput, then has one block per operation.
 //  2. A block lists operations, average, minimum, maximum, percentiles, then the return codes.
-//  3. Latencies are whole microseconds, truncated as in YCSB; only the average is a double.
+//  3. Latencies are integer microseconds, truncated as in YCSB; only the average is a double.
 
 import { decodeHistogram, type LatencyClock, measuredOperations } from "../analysis/latencies.ts";
 import { Histogram } from "../hdr/histogram.ts";
@@ -21,7 +21,7 @@ export interface YcsbOptions {
   readonly interval?: "op" | "intended" | "both";
 }
 
-/** One measurement. `java` says whether YCSB writes a long or a double. */
+/** One measurement. `java` is the Java type that YCSB prints the value as. */
 export interface YcsbMeasurement {
   readonly metric: string;
   readonly measurement: string;
@@ -32,14 +32,14 @@ export interface YcsbMeasurement {
 const DEFAULT_PERCENTILES: readonly number[] = [50, 95, 99];
 const NANOSECONDS_PER_MICROSECOND = 1000;
 
-/** The text of YCSB's default exporter for one row; ends with a line end. */
+/** Formats one row like YCSB's default exporter, with a trailing newline. */
 export function ycsbText(row: Row, options: YcsbOptions = {}): string {
   return ycsbMeasurements(row, options)
     .map((line) => `[${line.metric}], ${line.measurement}, ${valueText(line)}\n`)
     .join("");
 }
 
-/** The text of YCSB's JSON array exporter for one row, spaced as Jackson spaces it. */
+/** Formats one row like YCSB's JSON array exporter, with the same whitespace as Jackson. */
 export function ycsbJsonArray(row: Row, options: YcsbOptions = {}): string {
   const objects = ycsbMeasurements(row, options).map((line) => {
     const fields = [
@@ -73,17 +73,17 @@ export function ycsbMeasurements(row: Row, options: YcsbOptions = {}): YcsbMeasu
 }
 
 function overall(row: Row): YcsbMeasurement[] {
-  // Scripts look for the throughput, and would not notice a mark beside it.
+  // Omit the throughput of an invalid run: scripts that parse it would ignore a separate flag.
   if (row.invalid) return [{ metric: "OVERALL", measurement: "Invalid", value: 1, java: "long" }];
   const runtimeMs = Math.trunc(row.elapsedNs / 1e6);
-  // YCSB counts operations whatever becomes of them (its ClientThread), over whole milliseconds,
-  // which a run below 1 ms has none of.
+  // Like YCSB's ClientThread, count operations whether or not they succeeded, and divide by the run
+  // time in integer milliseconds. A run shorter than 1 ms uses its exact duration instead.
   const elapsedMs = runtimeMs > 0 ? runtimeMs : row.elapsedNs / 1e6;
   const opsPerSec = elapsedMs > 0 ? (1000 * measuredOperations(row)) / elapsedMs : 0;
   return [
     { metric: "OVERALL", measurement: "RunTime(ms)", value: runtimeMs, java: "long" },
     { metric: "OVERALL", measurement: "Throughput(ops/sec)", value: opsPerSec, java: "double" },
-    // YCSB has no such line; it marks an interrupted run wherever the text ends up.
+    // YCSB has no such line. It keeps an interrupted run recognisable when the output is copied.
     ...(row.partial
       ? [{ metric: "OVERALL", measurement: "Partial", value: 1, java: "long" } as const]
       : []),
@@ -117,9 +117,10 @@ function block(
 }
 
 /**
- * The histogram by one clock. In closed loop, operations have no intended start, so the intended
- * latencies equal the others, as in YCSB. The histogram is empty when all operations failed
- * (failures have their own block), and absent when latencies were not recorded.
+ * Returns the histogram of service or response times. In closed loop, operations have no intended
+ * start, so the intended latencies equal the service times, as in YCSB. The histogram is empty when
+ * all operations failed (failures have their own block), and absent when latencies were not
+ * recorded.
  */
 function histogramOf(
   row: Row,
@@ -142,7 +143,7 @@ function microseconds(ns: number): number {
   return Math.trunc(ns / NANOSECONDS_PER_MICROSECOND);
 }
 
-/** 50 -> `50th`, 1 -> `1st`, 11 -> `11th`; a fraction has no ending: 99.9 -> `99.9`. */
+/** 50 -> `50th`, 1 -> `1st`, 11 -> `11th`. A non-integer has no suffix: 99.9 -> `99.9`. */
 function ordinal(percentile: number): string {
   if (!Number.isInteger(percentile)) return javaDouble(percentile);
   const teens = percentile % 100;

@@ -1,7 +1,8 @@
 // Encodes histograms as V2, and decodes V0, V1 and V2, plain and compressed, in bytes or base64.
 //
-// All numbers are big-endian. The lowest byte of a cookie, without its upper half, gives the type
-// of the payload; the upper half is 1 in V2, and the word size of the counts in V0 and V1.
+// All numbers are big-endian. The low nibble of a cookie's lowest byte gives the payload type. The
+// high nibble is 1 in V2, and the word size of the counts in V0 and V1. Field sizes below are in
+// bytes.
 //
 //   compressed  cookie 4 · length of what follows 4 · zlib stream of a plain payload
 //   V1 and V2   cookie 4 · length of the counts 4 · normalizing offset 4 · significant digits 4
@@ -10,7 +11,7 @@
 //
 // The Java library uses normalizing offset and ratio only for floating-point histograms in memory;
 // the order of the stored counts does not depend on them, so both are ignored, as is V0's total. A
-// highest trackable value beyond 2^53 - 1 is reduced to 2^53 - 1; larger counts are refused.
+// highest trackable value beyond 2^53 - 1 is reduced to 2^53 - 1; larger counts are rejected.
 
 import { deflateSync, inflateSync } from "node:zlib";
 import { formatError, HistogramError } from "./errors.ts";
@@ -34,7 +35,7 @@ const HEADER_BYTES = 40;
 const V0_HEADER_BYTES = 32;
 const ENVELOPE_BYTES = 8;
 
-/** Upper bound: the finest layout has below 5 million cells, of at most 9 bytes each. */
+/** An upper bound: the finest layout has fewer than 5 million cells, of at most 9 bytes each. */
 const MAX_PLAIN_BYTES = HEADER_BYTES + 9 * 5_000_000;
 const COMPRESSION_LEVEL = 9;
 const TWO_POW_32 = 4294967296;
@@ -45,23 +46,23 @@ export function encodeBase64(histogram: Histogram): string {
 }
 
 /**
- * Reads a histogram of version 0, 1 or 2, plain or compressed, from base64 with or without padding.
- * The histogram is auto-resizing.
+ * Decodes a histogram of version 0, 1 or 2, plain or compressed, from base64 with or without
+ * padding. The histogram is auto-resizing.
  *
- * @throws HistogramError HDR_FORMAT when the text is not exactly one whole histogram. Its position
- *   counts characters, bytes, or inflated bytes, depending on where the damage is. HDR_UNSUPPORTED
- *   for a DoubleHistogram.
+ * @throws HistogramError HDR_FORMAT if the text is not exactly one complete histogram. The error's
+ *         position counts characters, bytes or inflated bytes, depending on where the damage is.
+ *         Throws HDR_UNSUPPORTED for a DoubleHistogram.
  */
 export function decodeBase64(text: string): Histogram {
   const { histogram, cells } = openBase64(text);
-  // From the highest, so that memory for the counts is allocated once.
+  // Start at the highest cell, so that the counts array is allocated only once.
   for (let i = cells.length - 1; i >= 0; i--) {
     histogram.addToCell(cells.indexes[i]!, cells.counts[i]!);
   }
   return histogram;
 }
 
-/** Adds an encoded histogram, as `add` does. @throws HistogramError as `decodeBase64`. */
+/** Decodes a histogram and adds it to `sum`. Throws the same errors as `decodeBase64`. */
 export function addBase64(sum: Histogram, text: string): void {
   const { histogram, cells } = openBase64(text);
   const { layout } = histogram;
@@ -73,10 +74,8 @@ export function addBase64(sum: Histogram, text: string): void {
 }
 
 /**
- * The `max` of an encoded histogram. Most of the time of decoding goes into memory for the counts,
- * which this does without.
- *
- * @throws HistogramError as `decodeBase64`.
+ * Returns the `max` of an encoded histogram. This is faster than `decodeBase64`, which spends most
+ * of its time allocating the counts array. Throws the same errors as `decodeBase64`.
  */
 export function maxOfBase64(text: string): number {
   const { histogram, cells } = openBase64(text);
@@ -85,20 +84,21 @@ export function maxOfBase64(text: string): number {
 
 function openBase64(text: string): Payload {
   const bytes = Buffer.from(text, "base64");
-  // Far faster than a look at each character, which only tells what is wrong.
+  // A round trip is far faster than checking each character, which is only needed to locate an
+  // error.
   if (bytes.toString("base64") !== text) checkBase64(text);
   return open(bytes);
 }
 
-/** Text without padding is fine. @throws HistogramError HDR_FORMAT for all else. */
+/** Throws HistogramError HDR_FORMAT unless the text is valid base64, with or without padding. */
 function checkBase64(text: string): void {
   const stray = text.search(/[^A-Za-z0-9+/]/);
   const digits = stray < 0 ? text : text.slice(0, stray);
   const padding = text.slice(digits.length);
   if (!/^={0,2}$/.test(padding) || (padding !== "" && text.length % 4 !== 0)) {
-    throw formatError(digits.length, "not base64");
+    throw formatError(digits.length, "invalid base64");
   }
-  if (digits.length % 4 === 1) throw formatError(digits.length, "the base64 is cut off");
+  if (digits.length % 4 === 1) throw formatError(digits.length, "truncated base64");
 }
 
 /** Returns the V2 payload. */
@@ -129,13 +129,13 @@ function encodeCompressed(histogram: Histogram): Uint8Array {
 }
 
 interface Payload {
-  /** Still empty, with the layout and range of the payload. */
+  /** An empty histogram with the layout and range of the payload. */
   readonly histogram: Histogram;
   /** Valid until the next payload is read. */
   readonly cells: Cells;
 }
 
-/** The cells with a count above 0, from the lowest. */
+/** The non-empty cells of a payload, in ascending order. */
 class Cells {
   length = 0;
   indexes = new Int32Array(4096);
@@ -148,18 +148,24 @@ class Cells {
   }
 
   /**
-   * @param cellCount number of cells in the range of the histogram.
-   * @param position where the count was read.
-   * @throws HistogramError HDR_FORMAT for a count that is impossible.
+   * @param cellCount the number of cells in the histogram's range.
+   * @param position the offset at which the count was read, for error messages.
+   * @throws HistogramError HDR_FORMAT if the index or the count is out of range.
    */
   add(index: number, count: number, cellCount: number, position: number): void {
     if (count === 0) return;
     if (index >= cellCount) {
-      throw formatError(position, `a count beyond the ${cellCount} cells of its range`);
+      throw formatError(
+        position,
+        `a count lies outside the ${cellCount} cells of the histogram's range`,
+      );
     }
     this.#total += count;
     if (count < 0 || this.#total > MAX_VALUE) {
-      throw formatError(position, `count ${count}: the sum is not from 0 to ${MAX_VALUE}`);
+      throw formatError(
+        position,
+        `count ${count} is negative or raises the total above ${MAX_VALUE}`,
+      );
     }
     if (this.length === this.indexes.length) this.#grow();
     this.indexes[this.length] = index;
@@ -175,28 +181,29 @@ class Cells {
   }
 }
 
-/** Used for all payloads: a report reads tens of thousands, and most are small. */
+/** Reused for all payloads, because a report decodes tens of thousands and most are small. */
 const cells = new Cells();
 
 function open(bytes: Uint8Array): Payload {
   const cookie = readCookie(bytes);
   const inside = ENVELOPES.get(cookie & ~0xf0);
   if (inside === undefined) return openPlain(bytes);
-  if (bytes.length < ENVELOPE_BYTES) throw formatError(bytes.length, "the envelope is cut off");
+  if (bytes.length < ENVELOPE_BYTES)
+    throw formatError(bytes.length, "truncated compression header");
   const length = viewOf(bytes).getInt32(4);
   if (length !== bytes.length - ENVELOPE_BYTES) {
     const present = bytes.length - ENVELOPE_BYTES;
-    throw formatError(4, `${length} compressed bytes are announced, ${present} are there`);
+    throw formatError(4, `expected ${length} compressed bytes, found ${present}`);
   }
   const plain = inflate(bytes.subarray(ENVELOPE_BYTES));
   if ((readCookie(plain) & ~0xf0) !== inside) {
-    throw formatError(0, "the compressed contents are of another version than their envelope");
+    throw formatError(0, "the version of the payload does not match its compression header");
   }
   return openPlain(plain);
 }
 
 function readCookie(bytes: Uint8Array): number {
-  if (bytes.length < 4) throw formatError(bytes.length, "cut off before its cookie ends");
+  if (bytes.length < 4) throw formatError(bytes.length, "truncated cookie");
   return viewOf(bytes).getInt32(0);
 }
 
@@ -205,7 +212,7 @@ function inflate(contents: Uint8Array): Uint8Array {
     return inflateSync(contents, { maxOutputLength: MAX_PLAIN_BYTES });
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw formatError(ENVELOPE_BYTES, `the compressed contents: ${reason}`, error);
+    throw formatError(ENVELOPE_BYTES, `cannot decompress the payload: ${reason}`, error);
   }
 }
 
@@ -213,22 +220,22 @@ function openPlain(bytes: Uint8Array): Payload {
   const cookie = readCookie(bytes);
   const base = cookie & ~0xf0;
   if (DOUBLE_COOKIES.includes(cookie)) {
-    throw new HistogramError("HDR_UNSUPPORTED", "a histogram of floating-point values", {
+    throw new HistogramError("HDR_UNSUPPORTED", "floating-point histograms are not supported", {
       position: 0,
     });
   }
   if (base !== V0_COOKIE && base !== V1_COOKIE && base !== V2_COOKIE) {
-    throw formatError(0, `the cookie 0x${(cookie >>> 0).toString(16)}`);
+    throw formatError(0, `unknown cookie 0x${(cookie >>> 0).toString(16)}`);
   }
   const isV0 = base === V0_COOKIE;
   const headerBytes = isV0 ? V0_HEADER_BYTES : HEADER_BYTES;
-  if (bytes.length < headerBytes) throw formatError(bytes.length, "the header is cut off");
+  if (bytes.length < headerBytes) throw formatError(bytes.length, "truncated header");
   const view = viewOf(bytes);
   if (!isV0) {
     const length = view.getInt32(4);
     const present = bytes.length - headerBytes;
     if (length !== present) {
-      throw formatError(4, `${length} bytes of counts are announced, ${present} are there`);
+      throw formatError(4, `expected ${length} bytes of counts, found ${present}`);
     }
   }
   const histogram = readHeader(view, isV0 ? 4 : 12);
@@ -239,13 +246,13 @@ function openPlain(bytes: Uint8Array): Payload {
   }
   const wordBytes = (cookie >> 4) & 0xe;
   if (wordBytes !== 2 && wordBytes !== 4 && wordBytes !== 8) {
-    throw formatError(0, `words of ${wordBytes} bytes`);
+    throw formatError(0, `the word size must be 2, 4 or 8 bytes, got ${wordBytes}`);
   }
   readWords(histogram.cellCount, bytes, headerBytes, wordBytes);
   return { histogram, cells };
 }
 
-/** Reads digits, lowest and highest value, which are adjacent in every version. */
+/** Reads the significant digits and the lowest and highest values, adjacent in every version. */
 function readHeader(view: DataView, offset: number): Histogram {
   try {
     return new Histogram({
@@ -273,7 +280,7 @@ function readInt64(view: DataView, offset: number): number {
   return view.getInt32(offset) * TWO_POW_32 + view.getUint32(offset + 4);
 }
 
-// Counts as bytes, in the three payload versions of HdrHistogram.
+// The encoding of counts in HdrHistogram's three payload versions.
 //
 // V2: each count as ZigZag LEB128-64b9B: the sign in the lowest bit, then groups of 7 bits from the
 // lowest, the top bit of a byte set when more follow; a ninth byte holds 8 bits and ends the
@@ -282,9 +289,9 @@ function readInt64(view: DataView, offset: number): number {
 
 const MAX_WORD_BYTES = 9;
 
-/** Writes `2 * magnitude`, or with a sign `2 * magnitude + 1`. @returns the next offset. */
+/** Writes `2 * magnitude + sign` as LEB128, and returns the next offset. */
 function writeZigZag(target: Uint8Array, offset: number, magnitude: number, sign: 0 | 1): number {
-  // The magnitude is below 2^53, so its double is exact, and eight bytes always hold it.
+  // The magnitude is below 2^53, so doubling it is exact, and the result fits in eight bytes.
   let rest = magnitude * 2 + sign;
   while (rest >= 128) {
     target[offset++] = (rest % 128) | 128;
@@ -294,7 +301,9 @@ function writeZigZag(target: Uint8Array, offset: number, magnitude: number, sign
   return offset;
 }
 
-/** The counts up to the last non-empty cell in V2; one empty cell for an empty histogram. */
+/**
+ * Encodes the counts up to the last non-empty cell as V2. An empty histogram has one empty cell.
+ */
 function encodeCounts(histogram: Histogram): Uint8Array {
   const start = Math.min(histogram.minIndex, histogram.maxIndex + 1);
   const end = histogram.maxIndex + 1;
@@ -319,7 +328,10 @@ function encodeCounts(histogram: Histogram): Uint8Array {
   return target.subarray(0, offset);
 }
 
-/** -n is 2n - 1 in ZigZag. A single empty cell is the count 0, as Java writes it. */
+/**
+ * Writes a run of n empty cells as -n, which is 2n - 1 in ZigZag. As in Java, a single empty cell
+ * is written as the count 0.
+ */
 function writeEmptyCells(target: Uint8Array, offset: number, cells: number): number {
   if (cells === 0) return offset;
   return cells === 1
@@ -330,8 +342,8 @@ function writeEmptyCells(target: Uint8Array, offset: number, cells: number): num
 /**
  * Reads the counts of a V2 payload, from `start` to the end of the bytes.
  *
- * @throws HistogramError HDR_FORMAT, with the position, for a number that is cut off, or more
- *   cells than the histogram's range has.
+ * @throws HistogramError HDR_FORMAT, with the position, for a truncated number, or more cells than
+ *   the histogram's range has.
  */
 function readCounts(cellCount: number, bytes: Uint8Array, start: number): void {
   let index = 0;
@@ -343,7 +355,7 @@ function readCounts(cellCount: number, bytes: Uint8Array, start: number): void {
     let magnitude = (byte & 0x7f) >> 1;
     // Doubles of 2^53 and more are rounded, never to below 2^53, so the range check still works.
     for (let scale = 64; byte >= 128; scale *= 128) {
-      if (position === bytes.length) throw formatError(first, "a count is cut off");
+      if (position === bytes.length) throw formatError(first, "truncated count");
       byte = bytes[position++]!;
       const isNinth = position - first === MAX_WORD_BYTES;
       magnitude += (isNinth ? byte : byte & 0x7f) * scale;
@@ -356,7 +368,7 @@ function readCounts(cellCount: number, bytes: Uint8Array, start: number): void {
       index++;
     }
     if (index > cellCount) {
-      throw formatError(first, `more than the ${cellCount} cells of its range`);
+      throw formatError(first, `the payload has more than the ${cellCount} cells of its range`);
     }
   }
 }
@@ -365,12 +377,15 @@ function readCounts(cellCount: number, bytes: Uint8Array, start: number): void {
  * Reads the counts of a V0 or V1 payload, from `start` to the end of the bytes.
  *
  * @param wordBytes 2, 4 or 8.
- * @throws HistogramError HDR_FORMAT, with the position, for a cut-off word.
+ * @throws HistogramError HDR_FORMAT, with the position, for a truncated word.
  */
 function readWords(cellCount: number, bytes: Uint8Array, start: number, wordBytes: number): void {
   const rest = bytes.length - start;
   if (rest % wordBytes !== 0) {
-    throw formatError(bytes.length, `${rest} bytes are no whole number of ${wordBytes}-byte words`);
+    throw formatError(
+      bytes.length,
+      `${rest} bytes of counts is not a multiple of the word size ${wordBytes}`,
+    );
   }
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let position = start, index = 0; position < bytes.length; position += wordBytes, index++) {

@@ -1,13 +1,12 @@
-// Errors of histograms and their files that a user can meet. Dispatch on `code`, never on the
-// message.
+// User-facing errors for histograms and histogram files. Dispatch on `code`, never on the message.
 
 /**
  * - `HDR_FORMAT`: the bytes or text are damaged or not a histogram. Has `position`.
  * - `HDR_UNSUPPORTED`: the kind of histogram is known but not supported (floating-point ones).
  * - `HDR_RANGE`: a value or a count exceeds the range of the histogram or of a number.
  * - `HDR_OPTION`: a setting is out of its range.
- * - `HDR_LOG`: a line of an interval log cannot be read. Has `line`, and `cause` when its histogram
- *   is the reason.
+ * - `HDR_LOG`: a line of an interval log cannot be read. Has `line`, and `cause` if the line's
+ *   histogram is invalid.
  */
 export type HistogramErrorCode =
   | "HDR_FORMAT"
@@ -40,7 +39,7 @@ export class HistogramError extends Error {
 
 /** Creates the error for damaged input at a position. */
 export function formatError(position: number, what: string, cause?: unknown): HistogramError {
-  return new HistogramError("HDR_FORMAT", `not a histogram at position ${position}: ${what}`, {
+  return new HistogramError("HDR_FORMAT", `invalid histogram at position ${position}: ${what}`, {
     position,
     ...(cause === undefined ? {} : { cause }),
   });

@@ -1,5 +1,5 @@
-// Counts values in HdrHistogram's cells: the relative error is fixed over the whole range,
-// recording costs one index and one addition, and the figures equal those of the Java library.
+// An implementation of HdrHistogram. The relative error is fixed over the whole range, recording
+// costs one index calculation and one addition, and the statistics equal those of the Java library.
 
 import assert from "node:assert/strict";
 import type { Latency } from "../model/result.ts";
@@ -17,28 +17,34 @@ function nextDown(value: number): number {
   return bits.getFloat64(0);
 }
 
-/** Number of values at or below a percentile; as in Java, one ulp is taken off first. */
+/**
+ * Returns the number of values at or below a percentile. As in Java, the percentile is first
+ * reduced by one unit in the last place (ulp).
+ */
 function countAtPercentile(percentile: number, total: number): number {
   if (Number.isNaN(percentile)) throw new HistogramError("HDR_RANGE", "the percentile is NaN");
   const requested = percentile <= 0 ? 0 : nextDown(Math.min(percentile, 101));
   return Math.max(1, Math.ceil((Math.min(requested, 100) * total) / 100));
 }
 
-/** Larger than any index: the finest layout has below 2^23 cells. */
+/** Larger than any index: the finest layout has fewer than 2^23 cells. */
 const NO_INDEX = 0x3fffffff;
 
 const NANOSECONDS_PER_HOUR = 3.6e12;
 
 interface HistogramOptions {
-  /** Integer from 1; the default is 1. Smaller values share the cell of 0. */
+  /** A positive integer; the default is 1. Smaller values share a cell with 0. */
   readonly lowestDiscernibleValue?: number;
-  /** At least twice the lowest value, at most 2^53 - 1. The default is an hour of nanoseconds. */
+  /**
+   * At least twice the lowest value, and at most 2^53 - 1. The default is one hour in nanoseconds.
+   */
   readonly highestTrackableValue?: number;
   /** 0 to 5, inclusive; the default is 3, an error below 0.1 %. */
   readonly significantDigits?: number;
   /**
-   * True (the default) lets the range grow up to 2^53 - 1, and memory with the largest value. False
-   * allocates all memory at the start and rejects values beyond the range.
+   * If true (the default), the range grows as needed up to 2^53 - 1, and memory use grows with the
+   * largest value. If false, all memory is allocated up front and values beyond the range are
+   * rejected.
    */
   readonly autoResize?: boolean;
 }
@@ -63,10 +69,13 @@ class CellCounts {
   #minIndex = NO_INDEX;
   #maxIndex = -1;
 
-  // `record` needs the layout's numbers as fields of its own.
+  // Copies of the layout's fields, which keep `record` fast.
   readonly #unitMagnitude: number;
   readonly #halfMagnitude: number;
-  /** Smaller values need only 32-bit arithmetic; 0 when bucket 0 alone needs more than 31 bits. */
+  /**
+   * Values below this limit need only 32-bit arithmetic. It is 0 if bucket 0 alone needs more than
+   * 31 bits.
+   */
   readonly #narrowLimit: number;
   readonly #narrowMask: number;
   readonly #narrowZeros: number;
@@ -79,7 +88,8 @@ class CellCounts {
     if (!Number.isSafeInteger(highest) || highest < 2 * lowest) {
       throw new HistogramError(
         "HDR_OPTION",
-        `highest trackable value: ${highest}, not an integer from twice the lowest, ${2 * lowest}`,
+        `the highest trackable value must be an integer of at least ${2 * lowest} (twice the ` +
+          `lowest discernible value), got ${highest}`,
       );
     }
     this.layout = layout;
@@ -133,18 +143,19 @@ class CellCounts {
   }
 
   /**
-   * The counts by cell, at least up to `maxIndex`. Loops over them take most of the time of a
-   * report, so they are the array itself: it may be replaced when the histogram grows.
+   * The count of each cell, at least up to `maxIndex`. This is the internal array rather than a
+   * copy, because loops over it dominate the time to build a report. It may be replaced when the
+   * histogram grows.
    */
   get counts(): ArrayLike<number> {
     return this.#counts;
   }
 
   /**
-   * Counts a value once. It allocates only when the range grows.
+   * Records one occurrence of a value. Allocates only when the range grows.
    *
-   * @param value from 0 to 2^53 - 1; a fraction is dropped.
-   * @throws HistogramError HDR_RANGE when the value is negative, NaN or beyond the range.
+   * @param value from 0 to 2^53 - 1; any fractional part is dropped.
+   * @throws HistogramError HDR_RANGE if the value is negative, NaN or beyond the range.
    */
   record(value: number): void {
     let index: number;
@@ -165,19 +176,20 @@ class CellCounts {
   /**
    * Adds `count` to the count of a value.
    *
-   * @throws HistogramError HDR_RANGE as `record`, and when `count` is not an integer from 0 or the
-   *   total would exceed 2^53 - 1. The histogram is unchanged then.
+   * @throws HistogramError HDR_RANGE like `record`, and also if `count` is not a non-negative
+   *   integer or the total would exceed 2^53 - 1. The histogram is then left unchanged.
    */
   recordCount(value: number, count: number): void {
     this.addToCell(this.layout.indexOf(value), count);
   }
 
-  /** The same by the index of a cell. */
+  /** Like `recordCount`, but takes the index of a cell instead of a value. */
   addToCell(index: number, count: number): void {
     if (!Number.isSafeInteger(count) || count < 0 || this.#totalCount + count > MAX_VALUE) {
       throw new HistogramError(
         "HDR_RANGE",
-        `count ${count} on a total of ${this.#totalCount} is not from 0 to ${MAX_VALUE}`,
+        `cannot add count ${count} to a total of ${this.#totalCount}: the count must be a ` +
+          `non-negative integer and the sum at most ${MAX_VALUE}`,
       );
     }
     if (count === 0) return;
@@ -193,7 +205,7 @@ class CellCounts {
    * lowest value.
    *
    * @throws HistogramError HDR_RANGE when this histogram has a fixed range that the other exceeds,
-   *   or the totals exceed 2^53 - 1. The histogram is unchanged then.
+   *   or the totals exceed 2^53 - 1. The histogram is then left unchanged.
    */
   add(other: CellCounts): void {
     if (other.#maxIndex < 0) return;
@@ -218,7 +230,7 @@ class CellCounts {
     this.#totalCount += other.#totalCount;
   }
 
-  /** Clears all counts and keeps range and memory. */
+  /** Clears all counts, but keeps the range and the allocated memory. */
   reset(): void {
     if (this.#maxIndex >= 0) this.#counts.fill(0, this.#minIndex, this.#maxIndex + 1);
     this.#totalCount = 0;
@@ -243,14 +255,18 @@ class CellCounts {
     return true;
   }
 
-  /** Makes room for a cell (I3). @throws HistogramError HDR_RANGE when the range is fixed. */
+  /**
+   * Grows the array to include a cell (invariant I3 above).
+   *
+   * @throws HistogramError HDR_RANGE if the cell is beyond a fixed range.
+   */
   #cover(index: number): void {
     if (index >= this.#cellCount) {
       if (!this.autoResize) {
         const last = this.layout.highestAt(this.#cellCount - 1);
         throw new HistogramError(
           "HDR_RANGE",
-          `value ${this.layout.valueAt(index)} is beyond the range of the histogram, ${last}`,
+          `value ${this.layout.valueAt(index)} exceeds the histogram's maximum of ${last}`,
         );
       }
       this.#cellCount = this.layout.cellsFor(this.layout.valueAt(index));
@@ -258,7 +274,7 @@ class CellCounts {
     }
     const needed = this.layout.cellsFor(this.layout.valueAt(index));
     const length = Math.min(this.#cellCount, Math.max(needed, 2 * this.#counts.length));
-    assert(index < length, "I3: the array does not reach the cell");
+    assert(index < length, "invariant I3 violated: the counts array does not cover the cell");
     const counts = new Float64Array(length);
     counts.set(this.#counts);
     this.#counts = counts;
@@ -273,8 +289,8 @@ interface RecordedCell {
 }
 
 /**
- * A histogram of integers from 0 to 2^53 - 1 in any unit, usually nanoseconds. Results are ends or
- * middles of cells, with an error of at most one part in 10^digits.
+ * A histogram of integers from 0 to 2^53 - 1 in any unit, usually nanoseconds. Reported values are
+ * the bounds or midpoints of cells, with an error of at most one part in 10^digits.
  */
 export class Histogram extends CellCounts {
   copy(): Histogram {
@@ -298,7 +314,7 @@ export class Histogram extends CellCounts {
     return this.maxIndex < 0 ? 0 : this.layout.highestAt(this.maxIndex);
   }
 
-  /** The mean, with each value at the middle of its cell; 0 when empty. */
+  /** The mean, with each value taken as the midpoint of its cell; 0 when empty. */
   get mean(): number {
     if (this.totalCount === 0) return 0;
     const { counts, layout, maxIndex } = this;
@@ -310,7 +326,7 @@ export class Histogram extends CellCounts {
     return sum / this.totalCount;
   }
 
-  /** The standard deviation of the population, from the middles of the cells; 0 when empty. */
+  /** The population standard deviation, computed from the cell midpoints; 0 when empty. */
   get standardDeviation(): number {
     if (this.totalCount === 0) return 0;
     const { counts, layout, maxIndex, mean } = this;
@@ -343,7 +359,10 @@ export class Histogram extends CellCounts {
     return percentiles.map((percentile) => {
       const wanted = countAtPercentile(percentile, this.totalCount);
       while (reached < wanted) reached += counts[++index]!;
-      assert(index <= this.maxIndex, "I1: the counts end before the total");
+      assert(
+        index <= this.maxIndex,
+        "invariant I1 violated: the counts sum to less than the total",
+      );
       return percentile === 0 ? this.layout.valueAt(index) : this.layout.highestAt(index);
     });
   }
@@ -354,7 +373,7 @@ export class Histogram extends CellCounts {
     return (100 * this.countBetween(0, value)) / this.totalCount;
   }
 
-  /** Number of values between the two, both inclusive, within the resolution. */
+  /** The number of values from `low` to `high` inclusive, within the histogram's resolution. */
   countBetween(low: number, high: number): number {
     const first = Math.max(this.layout.indexOf(low), this.minIndex);
     const last = Math.min(this.layout.indexOf(high), this.maxIndex);
@@ -373,7 +392,9 @@ export class Histogram extends CellCounts {
     }
   }
 
-  /** The figures of a result, in the unit of the values; all 0 when empty. */
+  /**
+   * The mean, percentiles and maximum that a result stores, in the recorded unit; all 0 when empty.
+   */
   summary(): Latency {
     const [p50, p95, p99, p999] = this.valuesAtPercentiles([50, 95, 99, 99.9]);
     return { mean: this.mean, p50: p50!, p95: p95!, p99: p99!, p999: p999!, max: this.max };

@@ -4,15 +4,15 @@
 //   "StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"
 //   [Tag=name,]start,length,max,histogram in base64            times in seconds
 //
-// The clock of a log:
+// How timestamps are interpreted:
 // 1. Timestamps are offsets from the last `BaseTime` comment.
 // 2. Without one, timestamps more than a year smaller than the last `StartTime` are offsets from
 //    it; others are seconds since the epoch.
 // 3. The log starts at its first `StartTime` or, when the first interval comes earlier, at that
 //    interval.
 //
-// HdrHistogram's own reader ends silently at the first line that it cannot read. This one reports
-// the line, since a truncated log would give wrong figures.
+// HdrHistogram's own reader ends silently at the first line that it cannot read. This reader
+// reports the line, since a truncated log would give wrong statistics.
 
 import { decodeBase64, encodeBase64, maxOfBase64 } from "./codec.ts";
 import { HistogramError } from "./errors.ts";
@@ -23,11 +23,11 @@ const LOG_FORMAT_VERSION = "1.3";
 const LEGEND = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"';
 const SECONDS_PER_YEAR = 365 * 24 * 3600;
 const NUMBER = /^[+-]?\d+(\.\d*)?([eE][+-]?\d+)?$/;
-/** A line with names of columns, quoted or not: every interval has digits. */
+/** Matches a line of column names, quoted or not. Interval lines always contain digits. */
 const NAMES = /^[^#\d,]+(?:,[^\d,]+){3,4}$/;
 const MS_PER_SECOND = 1000;
 
-/** A unit in a comment, as "pauses in micro seconds", "latency (us)" or "unit: ms". */
+/** Matches a unit in a comment, such as "pauses in micro seconds", "latency (us)" or "unit: ms". */
 const UNIT = new RegExp(
   String.raw`(?:\bin|\bunits?(?:\s+is|\s+are)?\s*[:=]?|[([])\s*` +
     String.raw`(n|nano|[uµμ]|micro|m|milli)[- ]?s(?:ecs?|econds?)?\b`,
@@ -52,7 +52,7 @@ export interface LogFilter {
   readonly fromSeconds?: number;
   /** Seconds after the start of the log; intervals that start later are dropped. */
   readonly toSeconds?: number;
-  /** Keeps only intervals with this tag, or with null those without one. The default is all. */
+  /** Keeps only intervals with this tag, or only untagged ones if null. By default all are kept. */
   readonly tag?: string | null;
 }
 
@@ -87,12 +87,14 @@ function logError(line: number, what: string, cause?: unknown): HistogramError {
 
 function parseNumber(text: string, name: string, line: number): number {
   const number = NUMBER.test(text) ? Number(text) : Number.NaN;
-  // An exponent may lead beyond all numbers.
+  // A large exponent can overflow to Infinity.
   if (Number.isFinite(number)) return number;
-  throw logError(line, `${name} is ${JSON.stringify(text.slice(0, 40))}`);
+  throw logError(line, `${name} must be a number, got ${JSON.stringify(text.slice(0, 40))}`);
 }
 
-/** The number of a `#[StartTime: ` or `#[BaseTime: ` comment; null for any other comment. */
+/**
+ * Returns the time in a `#[StartTime: ` or `#[BaseTime: ` comment, or null for any other comment.
+ */
 function parseTimeComment(text: string, name: string, line: number): number | null {
   const prefix = `#[${name}: `;
   if (!text.startsWith(prefix)) return null;
@@ -103,7 +105,7 @@ function parseLine(text: string, line: number): LogLine {
   const fields = text.split(",");
   const tag = fields[0]!.startsWith("Tag=") ? fields.shift()!.slice("Tag=".length) : null;
   if (fields.length !== 4) {
-    throw logError(line, `${fields.length} fields beside the tag, not 4`);
+    throw logError(line, `expected 4 fields in addition to the tag, found ${fields.length}`);
   }
   return {
     tag,
@@ -118,28 +120,30 @@ function parseLine(text: string, line: number): LogLine {
 export class IntervalLogReader {
   readonly #text: string;
   #logStart: number | null = null;
-  /** Values of the last such comments. */
+  /** The values of the most recent `StartTime` and `BaseTime` comments. */
   #startTime: number | null = null;
   #baseTime: number | null = null;
   readonly #units = new Set<string>();
   #beforeStart = 0;
 
-  /** @param text the whole log; lines may end with blanks, and with LF or CRLF. */
+  /** @param text the complete log. Lines may have trailing spaces, and may end with LF or CRLF. */
   constructor(text: string) {
     this.#text = text;
   }
 
-  /** Start of the log; 0 when nothing read so far gives it. */
+  /** The start time of the log, or 0 if the lines read so far do not define it. */
   get startTimeSeconds(): number {
     return this.#logStart ?? 0;
   }
 
-  /** Number of intervals read so far that `fromSeconds` dropped as they began before the log. */
+  /**
+   * The number of intervals so far that `fromSeconds` dropped for starting before the log's start.
+   */
   get beforeStart(): number {
     return this.#beforeStart;
   }
 
-  /** The unit of the values, if the comments read so far name one, and no other; else null. */
+  /** The unit of the values if the comments read so far name exactly one unit, otherwise null. */
   get unit(): string | null {
     const [unit = null, ...others] = this.#units;
     return others.length === 0 ? unit : null;
@@ -192,7 +196,7 @@ export class IntervalLogReader {
     this.#baseTime = parseTimeComment(text, "BaseTime", line) ?? this.#baseTime;
   }
 
-  /** Applies rules 1 to 3 to a timestamp. */
+  /** Converts a timestamp according to rules 1 to 3 at the top of this file. */
   #locate(timestamp: number): { startSeconds: number; offsetSeconds: number } {
     let base = this.#baseTime;
     if (base === null) {
@@ -217,7 +221,7 @@ function decodePayload(payload: string, line: number): Histogram {
 }
 
 export interface LogHeader {
-  /** Comment lines; a text with line breaks becomes several. */
+  /** Comment lines. A string that contains line breaks becomes several comments. */
   readonly comments?: readonly string[];
   /** Milliseconds since the epoch. */
   readonly startTimeMs: number;
@@ -225,7 +229,7 @@ export interface LogHeader {
   readonly baseTimeMs?: number;
 }
 
-/** The head of a log: comments, format version, base time, start time, column names. */
+/** Formats a log's header: comments, format version, base time, start time and column names. */
 export function formatLogHeader(header: LogHeader): string {
   const comments = (header.comments ?? []).flatMap((comment) => comment.split(/\r?\n|\r/));
   const seconds = (ms: number) => `${formatFixed(ms / MS_PER_SECOND, 3)} (seconds since epoch)`;
@@ -247,19 +251,19 @@ export interface LogEntry {
   readonly endSeconds: number;
   /** The tag must not contain commas or white space. */
   readonly tag?: string;
-  /** Or its text as `encodeBase64` gives it, which is written as it is. */
+  /** The histogram, or its `encodeBase64` encoding, which is written unchanged. */
   readonly histogram: Histogram | string;
-  /** The `max` of such a text; without it the text is decoded. */
+  /** The `max` of an encoded histogram. If it is omitted, the histogram is decoded to find it. */
   readonly max?: number | undefined;
   /** Divisor for the column Interval_Max; the default converts nanoseconds to milliseconds. */
   readonly maxValueRatio?: number;
 }
 
-/** One line of a log with its line end. @throws HistogramError HDR_OPTION for an invalid tag. */
+/** Formats one log line with its newline. @throws HistogramError HDR_OPTION for an invalid tag. */
 export function formatLogInterval(entry: LogEntry): string {
   if (entry.tag !== undefined && /[,\s]/.test(entry.tag)) {
     const tag = JSON.stringify(entry.tag);
-    throw new HistogramError("HDR_OPTION", `the tag ${tag} has a comma or white space`);
+    throw new HistogramError("HDR_OPTION", `tag ${tag} must not contain commas or whitespace`);
   }
   const { histogram } = entry;
   const isText = typeof histogram === "string";

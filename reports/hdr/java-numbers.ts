@@ -2,11 +2,11 @@
 // come from Java.
 
 /**
- * The text of Java's `Double.toString` since JDK 19 (Raffaello Giulietti's algorithm): the shortest
- * decimal that rounds to the value, with at least one digit on each side of the point, and the
- * closest of all decimals of that length. It is plain from 1e-3 (inclusive) to 1e7 (exclusive),
- * else `d.dddE±n`. Earlier releases print a digit too many for a few values (JDK-4511638); those
- * are not imitated.
+ * Formats a number like Java's `Double.toString` since JDK 19 (Raffaello Giulietti's algorithm):
+ * the shortest decimal that rounds to the value, with at least one digit on each side of the point,
+ * and the closest of all decimals of that length. It is plain from 1e-3 (inclusive) to 1e7
+ * (exclusive), else `d.dddE±n`. Earlier releases print an extra digit for a few values
+ * (JDK-4511638), which is not reproduced here.
  */
 export function javaDouble(value: number): string {
   if (Number.isNaN(value)) return "NaN";
@@ -56,12 +56,13 @@ function plain(digits: string, exponent: number): string {
  */
 export function formatFixed(value: number, fractionDigits: number): string {
   if (!Number.isFinite(value)) return String(value);
-  // Up to 15 digits, no other text gives the same double: nothing was rounded, whichever the rule.
+  // Fast path: a decimal of up to 15 digits that round-trips is unique, so no rounding took place
+  // and the rounding rule does not matter.
   const text = value.toFixed(fractionDigits);
   if (value > 0 && value < 1e15 && text.length <= 15 && Number(text) === value) return text;
   const [mantissa, exponent] = Math.abs(value).toExponential().split("e");
   const digits = mantissa!.replace(".", "");
-  // The value is 0.digits * 10^point; `kept` of its digits stay.
+  // The value is 0.digits * 10^point. The first `kept` digits are printed.
   const point = Number(exponent) + 1;
   const kept = point + fractionDigits;
   let decimals = kept <= 0 ? "0" : digits.slice(0, kept).padEnd(kept, "0");

@@ -38,20 +38,20 @@ export class Layout {
   readonly subBucketHalfMagnitude: number;
 
   /**
-   * @throws HistogramError HDR_OPTION when the digits are not 0 to 5, the lowest value is not an
-   *   integer from 1, or the two together need more than 53 bits.
+   * @throws HistogramError HDR_OPTION if the digits are not from 0 to 5, the lowest value is not a
+   *         positive integer, or the two together need more than 53 bits.
    */
   constructor(lowestDiscernibleValue: number, significantDigits: number) {
     if (!Number.isInteger(significantDigits) || significantDigits < 0 || significantDigits > 5) {
       throw new HistogramError(
         "HDR_OPTION",
-        `significant digits: ${significantDigits}, not 0 to 5`,
+        `the number of significant digits must be an integer from 0 to 5, got ${significantDigits}`,
       );
     }
     if (!Number.isSafeInteger(lowestDiscernibleValue) || lowestDiscernibleValue < 1) {
       throw new HistogramError(
         "HDR_OPTION",
-        `lowest discernible value: ${lowestDiscernibleValue}, not an integer from 1`,
+        `the lowest discernible value must be a positive integer, got ${lowestDiscernibleValue}`,
       );
     }
     const subBucketMagnitude = bitLength(2 * 10 ** significantDigits - 1);
@@ -63,7 +63,8 @@ export class Layout {
     if (this.unitMagnitude + subBucketMagnitude > 53) {
       throw new HistogramError(
         "HDR_OPTION",
-        `${significantDigits} digits above ${lowestDiscernibleValue} need more than 53 bits`,
+        `${significantDigits} significant digits with a lowest discernible value of ` +
+          `${lowestDiscernibleValue} need more than 53 bits`,
       );
     }
   }
@@ -75,10 +76,15 @@ export class Layout {
     );
   }
 
-  /** Index of the cell of a value. @throws HistogramError HDR_RANGE when not 0 to MAX_VALUE. */
+  /**
+   * Returns the index of a value's cell. @throws HistogramError HDR_RANGE unless 0 to MAX_VALUE.
+   */
   indexOf(value: number): number {
     if (!(value >= 0 && value <= MAX_VALUE)) {
-      throw new HistogramError("HDR_RANGE", `value ${value} is not from 0 to ${MAX_VALUE}`);
+      throw new HistogramError(
+        "HDR_RANGE",
+        `the value must be from 0 to ${MAX_VALUE}, got ${value}`,
+      );
     }
     const bits = this.unitMagnitude + this.subBucketHalfMagnitude + 1;
     const bucket = Math.max(0, bitLength(value) - bits);
@@ -103,7 +109,7 @@ export class Layout {
     return this.valueAt(index) + this.sizeAt(index) - 1;
   }
 
-  /** The middle of a cell, rounded up; means are computed from it. */
+  /** The midpoint of a cell, rounded up, which is used to compute means. */
   medianAt(index: number): number {
     return this.valueAt(index) + Math.floor(this.sizeAt(index) / 2);
   }
@@ -113,7 +119,7 @@ export class Layout {
     return Math.max(1, bitLength(value) - this.unitMagnitude - this.subBucketHalfMagnitude);
   }
 
-  /** Number of cells needed for a value, in whole buckets. */
+  /** The number of cells needed for a value, rounded up to complete buckets. */
   cellsFor(value: number): number {
     return (this.bucketsFor(value) + 1) << this.subBucketHalfMagnitude;
   }

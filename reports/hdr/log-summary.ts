@@ -1,12 +1,12 @@
-// Sums up an interval log.
+// Summarises an interval log.
 //
-// The intervals are merged as in HdrHistogram's own tests, which reproduces its published figures:
-// in cells of 3 significant digits and a unit of 1, at the lowest value of each cell of the
-// interval. A log with fewer digits (jHiccup writes 2) thus gives figures at the low end of its
-// cells; one with more digits is merged in its own.
+// The intervals are merged as in HdrHistogram's own tests, which reproduces its published values:
+// into a histogram with 3 significant digits and a unit of 1, using the lowest value of each source
+// cell. A log with fewer digits (jHiccup writes 2) therefore gives values at the low end of its
+// cells. A log with more digits is merged at its own precision.
 //
-// Without a filter all intervals count, whatever their tag, as in HdrHistogram: an interval logged
-// under two tags counts twice. The figures of each tag are listed separately as well.
+// Without a filter, all intervals are included regardless of their tag, as in HdrHistogram, so an
+// interval logged under two tags counts twice. Each tag is also summarised separately.
 
 import type { LogFigures, LogSummary } from "../model/hlog.ts";
 import { Histogram } from "./histogram.ts";
@@ -44,10 +44,10 @@ function newMerged(significantDigits: number): Histogram {
 }
 
 /**
- * Sums up a log; an empty one gives zeros.
+ * Summarises a log. All statistics of an empty log are zero.
  *
- * @param text the whole log.
- * @throws HistogramError HDR_LOG, with the line, where a line or its histogram cannot be read.
+ * @param text the complete log.
+ * @throws HistogramError HDR_LOG, with the line number, if a line or its histogram cannot be read.
  */
 export function summarizeLog(text: string, filter: LogFilter = {}): LogSummary {
   const reader = new IntervalLogReader(text);

@@ -14,7 +14,10 @@ export interface PercentileStep {
 
 function checkTicks(ticks: number): void {
   if (!Number.isSafeInteger(ticks) || ticks < 1) {
-    throw new HistogramError("HDR_OPTION", `ticks per half distance: ${ticks}, not from 1`);
+    throw new HistogramError(
+      "HDR_OPTION",
+      `ticks per half distance must be a positive integer, got ${ticks}`,
+    );
   }
 }
 
@@ -25,10 +28,11 @@ function nextLevel(level: number, ticksPerHalfDistance: number): number {
 }
 
 /**
- * The steps of HdrHistogram's PercentileIterator: level 0, then one tick at a time, each at the
- * first cell that reaches it, and finally 100 at the last cell. An empty histogram has none.
+ * Yields the same steps as HdrHistogram's PercentileIterator: level 0, then one tick at a time,
+ * each at the first cell that reaches it, and finally 100 at the last cell. An empty histogram
+ * yields no steps.
  *
- * @param ticksPerHalfDistance an integer from 1; HdrHistogram's default is 5.
+ * @param ticksPerHalfDistance a positive integer; HdrHistogram's default is 5.
  */
 export function* percentileSteps(
   histogram: Histogram,
@@ -46,7 +50,7 @@ export function* percentileSteps(
     while (level < 100 && reached >= level) {
       yield { value: histogram.layout.highestAt(index), percentile: level, totalCount };
       const next = nextLevel(level, ticksPerHalfDistance);
-      // Beyond 2^52 values a tick is finer than a double can be; only the last step remains.
+      // With more than 2^52 values, a tick is below the precision of a double, so skip to 100.
       level = next > level ? next : 100;
       if (totalCount === total) break;
     }
@@ -63,11 +67,11 @@ export interface QuantilePoint {
 }
 
 /**
- * The latency curve of a report: `ticksPerHalfDistance` points, evenly spaced on the log axis, for
- * each halving of the distance to 100 %. The last point is the largest value, at an inverse tail of
- * the total count. An empty histogram gives no points.
+ * Computes the latency curve for a report: `ticksPerHalfDistance` points, evenly spaced on the log
+ * axis, for each halving of the distance to 100 %. The last point is the largest value, at an
+ * inverse tail of the total count. An empty histogram gives no points.
  *
- * @param ticksPerHalfDistance an integer from 1.
+ * @param ticksPerHalfDistance a positive integer.
  */
 export function quantileCurve(histogram: Histogram, ticksPerHalfDistance = 4): QuantilePoint[] {
   checkTicks(ticksPerHalfDistance);

@@ -1,8 +1,11 @@
-// The field `agreement` of a result: how a repeat compares with its original (agreement.ts).
+// The `agreement` field of a result, which records how a reproduction compares with the original
+// result (computed in analysis/agreement.ts).
 
 import { z } from "zod";
 
-/** From the most serious. `changed`: the order is not contradicted, but the ratio is another. */
+/**
+ * Most serious first. `changed` means that the order is not contradicted, but the ratio differs.
+ */
 export const OUTCOMES = ["disagrees", "changed", "inconclusive", "agrees"] as const;
 
 const outcomeSchema = z.enum(OUTCOMES);
@@ -11,7 +14,10 @@ const runsSchema = z.array(z.tuple([z.int(), z.number().positive()])).min(1);
 const setSchema = z.object({
   title: z.string(),
   metric: z.string(),
-  /** The number and the value of each run; absent where a result does not rank the entry. */
+  /**
+   * Each run is `[run number, value]`. `before` (the original) or `now` (the reproduction) is
+   * absent if that result does not rank the entry.
+   */
   entries: z.array(
     z.object({ name: z.string(), before: runsSchema.optional(), now: runsSchema.optional() }),
   ),
@@ -36,17 +42,17 @@ const pairSchema = z.object({
 });
 
 export const agreementSchema = z.object({
-  /** The version of the method that gave the outcomes. */
+  /** The version of the comparison method that produced the outcomes. */
   method: z.int().positive(),
-  /** The most serious outcome of a pair; absent if the original decided none. */
+  /** The most serious outcome of any pair; absent if the original had no conclusive pair. */
   outcome: outcomeSchema.optional(),
   /** The number of pairs with each outcome. */
   counts: z.record(outcomeSchema, z.int()),
-  /** The most serious pairs. */
+  /** The pairs with the most serious outcomes. */
   pairs: z.array(pairSchema),
-  /** Pairs, entries and values that were left out, with some of their names. */
+  /** The pairs, entries and values that were not compared: the reason and some of their names. */
   notCompared: z.array(z.object({ reason: z.string(), names: z.string() })),
-  /** The values from which all pairs follow. */
+  /** The per-run values from which all pairs can be recomputed. */
   sets: z.array(setSchema),
 });
 

@@ -5,12 +5,13 @@ import { z } from "zod";
 export const BASELINE_VERSION = 1;
 export const BASELINE_KIND = "gate-baseline";
 
-/** Earlier releases accept no other metrics in `figures`. */
+/** The only metrics that earlier releases accept in a baseline's `figures` field. */
 export const SPEED_METRICS = ["opsPerSec", "p99", "p50", "mean", "p95", "p999", "max"] as const;
 
 /**
- * Older versions counted failed operations as speed, and did not say in a baseline whether there
- * were any. Each may be in the same group as those before it.
+ * How failed operations affect a baseline's throughput: there were none, they were excluded, it is
+ * unknown, or they were counted. Older versions counted them, and did not record whether there were
+ * any. When runs are grouped, the group takes the value that comes last in this list.
  */
 export const FAILED_OPERATIONS = ["none", "left out", "unknown", "counted"] as const;
 export type FailedOperations = (typeof FAILED_OPERATIONS)[number];
@@ -29,11 +30,15 @@ export const baselineSchema = z.object({
   leftOut: z.array(z.string()).default([]),
   groups: z.array(
     z.object({
+      /** The store and the benchmark, such as `hashlog readrandom`. */
       of: z.string(),
       conditions: z.array(z.string()),
       failed: z.enum(FAILED_OPERATIONS).default("unknown"),
+      /** The value of each throughput and latency metric in each run. */
       figures: z.partialRecord(z.enum(SPEED_METRICS), z.array(z.number().nonnegative())),
-      /** All other metrics. Earlier releases ignore this field, but refuse them in `figures`. */
+      /**
+       * All other metrics. Earlier releases ignore this field, but would reject them in `figures`.
+       */
       metrics: z.record(z.string(), z.array(z.number())).default({}),
     }),
   ),

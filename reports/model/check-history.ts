@@ -1,4 +1,4 @@
-// The document of `check-history --json`.
+// The output of `check-history --json`.
 
 import { z } from "zod";
 
@@ -12,7 +12,7 @@ const fileResultSchema = z.object({
   states: z.int(),
   /** Evidence of violations; `events` are line numbers of the file. */
   violations: z.array(z.object({ key: z.string(), message: z.string(), events: z.array(z.int()) })),
-  /** Keys for which --max-states ended the search. */
+  /** The keys whose search was stopped by --max-states. */
   undecided: z.array(z.string()),
   /** Number of failed compare-and-sets with an unknown error, which are treated as not executed. */
   unknownErrors: z.int(),
@@ -23,9 +23,9 @@ export const checkHistorySchema = z.union([
   z.object({
     schemaVersion: z.literal(1),
     results: z.array(fileResultSchema),
-    /** Files without a valid history, with the reason; absent when there are none. */
+    /** The files that do not contain a valid history, with the reason; absent if there are none. */
     refused: z.array(z.object({ file: z.string(), message: z.string() })).optional(),
-    /** Set when files are missing because of an interrupt. */
+    /** Set if the command was interrupted before it had checked all files. */
     partial: z.literal(true).optional(),
   }),
 ]);

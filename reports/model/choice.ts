@@ -1,4 +1,5 @@
-// The answer to "which engine?" for one workload, with the figures that it rests on.
+// The engine recommendation for one workload, with the measurements that support it. A trial is one
+// process of an engine; the stored field names call it a "start".
 
 import { z } from "zod";
 
@@ -7,19 +8,19 @@ export const pairSchema = z.object({
   slower: z.string(),
   /** How many times faster. */
   ratio: z.number().positive(),
-  /** By how many percent it is faster, at least and at most. */
+  /** The confidence interval of the speed-up, in percent. */
   ciPercent: z.tuple([z.number(), z.number()]),
 });
 
-/** What would probably decide a question that is inconclusive. */
+/** How much more measurement would probably resolve an inconclusive comparison. */
 export const neededSchema = z.object({
-  /** Starts of each engine; 100 stands for that many or more. */
+  /** The number of trials of each engine; 100 means 100 or more. */
   startsNeeded: z.int().positive().optional(),
-  /** The value of `--seconds` that gives these starts, if it is known. */
+  /** The value of `--seconds` that gives this many trials, if known. */
   secondsNeeded: z.number().positive().optional(),
 });
 
-/** `ahead` had the higher rate in these starts, which may be chance. */
+/** `ahead` had the higher throughput in these trials, but possibly by chance. */
 const inconclusiveSchema = z.object({
   ahead: z.string(),
   behind: z.string(),
@@ -29,14 +30,14 @@ const inconclusiveSchema = z.object({
 
 const names = z.tuple([z.string(), z.string()]);
 
-/** What an engine makes of a wish of the reader (`--need`). */
+/** Whether an engine meets one of the user's requirements (`--need`), which is stored in `wish`. */
 const judgedWishSchema = z.object({
   wish: z.string(),
-  /** By the whole interval: kept if all of it is within the limit, broken if none of it is. */
+  /** `kept` if the entire confidence interval is within the limit, `broken` if none of it is. */
   verdict: z.enum(["kept", "broken", "undecided"]),
-  /** Where the figure is, with 95 % confidence, in its unit (`reopen`: ms), if it is known. */
+  /** The 95 % confidence interval of the metric in its own unit (ms for `reopen`), if known. */
   interval: z.tuple([z.number(), z.number()]).optional(),
-  /** The same for readers. */
+  /** The interval, formatted for display. */
   range: z.string().optional(),
   /** Why the rows may not be used for this metric. */
   problem: z.string().optional(),
@@ -45,67 +46,73 @@ const judgedWishSchema = z.object({
 
 export const choiceRowSchema = z.object({
   engine: z.string(),
-  /** Where another database runs. Only its answers are measured, so many figures are absent. */
+  /**
+   * The address of an external database. It is measured only from the client side, so many metrics
+   * are absent.
+   */
   address: z.string().optional(),
   /** Number of measured operations. */
   operations: z.number().optional(),
-  /** By which engines are ranked: with syncs, and for writing traffic with compactions. */
+  /**
+   * The throughput that engines are ranked by. It includes syncs and, for workloads that write,
+   * compactions.
+   */
   opsPerSec: z.number().optional(),
-  /** Without what the engine did after its last operation. */
+  /** The throughput without the work that the engine did after its last operation. */
   opsPerSecBusy: z.number().optional(),
   readP99Ns: z.number().optional(),
   writeP99Ns: z.number().optional(),
   cpuNsPerOperation: z.number().optional(),
-  /** Anonymous memory; `peakSharedBytes` has pages of files and shared memory. */
+  /** Peak anonymous memory. File-backed pages and shared memory are in `peakSharedBytes`. */
   peakMemoryBytes: z.number().optional(),
   peakSharedBytes: z.number().optional(),
   deviceBytesRead: z.number().optional(),
   deviceBytesWritten: z.number().optional(),
-  /** Bytes written to the device for each byte that was put. */
+  /** Bytes written to the device per byte of user data written. */
   writeAmplification: z.number().optional(),
-  /** The size of the folder after the last start. */
+  /** The size of the data directory after the last trial. */
   diskBytes: z.number().optional(),
   /** Time to open after `kill -9`. */
   reopenMs: z.number().optional(),
-  /** Whether the figures had levelled off; `unsteady` names those that had not. */
+  /** Whether the metrics had stabilised; `unsteady` names those that had not. */
   steady: z.boolean().optional(),
   unsteady: z.array(z.string()).optional(),
-  /** The level that it works at, if that is stronger than what was asked for. */
+  /** The durability level that the engine actually provides, if it is stronger than requested. */
   durability: z.string().optional(),
-  /** The most that it had yet to compact before or after a start, and did not get on with. */
+  /** The largest compaction backlog that the engine left unprocessed before or after a trial. */
   compactionLeftBytes: z.number().positive().optional(),
-  /** Wishes of the reader that it surely breaks. */
+  /** The user's requirements that the engine conclusively fails. `wishes` evaluates all of them. */
   misses: z.array(z.string()).optional(),
   wishes: z.array(judgedWishSchema).optional(),
-  /** Why it could not take part to the end. */
+  /** Why the engine did not complete the measurement. */
   failure: z.string().optional(),
 });
 
-/** The throughput of an engine under one bound of its memory. */
+/** The throughput of an engine under one memory limit. */
 const pointSchema = z.object({
   engine: z.string(),
   memoryBytes: z.number().positive(),
-  /** Size of the data over that of the memory. */
+  /** The data size divided by the memory limit. */
   dataPerMemory: z.number().positive(),
   opsPerSec: z.number(),
-  /** Bytes read from the device per operation, if the system tells. */
+  /** Bytes read from the device per operation, if the operating system reports them. */
   deviceBytesRead: z.number().optional(),
 });
 
 const range = z.tuple([z.number(), z.number()]).optional();
 
 const growthSchema = z.object({
-  /** The two sizes at which the figures were measured. */
+  /** The two data sizes that were measured. */
   fromDataBytes: z.number().positive(),
   toDataBytes: z.number().positive(),
   rows: z.array(
     z.object({
       engine: z.string(),
-      /** What each GiB of data adds to these figures. */
+      /** How much each additional GiB of data adds to these metrics. */
       perGiB: choiceRowSchema.pick({ peakMemoryBytes: true, diskBytes: true, reopenMs: true }),
       /**
-       * Where these slopes are with 95 % confidence, by the spread between starts. Growth is not
-       * measurable unless the lower end is above 0. Absent in results of earlier releases.
+       * The 95 % confidence intervals of these slopes, from the variation between trials. Growth is
+       * not measurable unless the lower bound is above 0. Absent in results from earlier releases.
        */
       rangePerGiB: z
         .object({ peakMemoryBytes: range, diskBytes: range, reopenMs: range })
@@ -124,33 +131,35 @@ export const scaleSchema = z.object({ asked: sizesSchema, measured: sizesSchema 
 
 export const choiceSchema = z.object({
   answer: z.object({
-    /** The best engine, and those equal to it; empty if none surely meets the wishes. */
+    /**
+     * The best engine and its equivalents; empty if no engine conclusively meets the requirements.
+     */
     engines: z.array(z.string()),
     text: z.string(),
   }),
-  /** One for each engine, the fastest first. */
+  /** One row per engine, fastest first. */
   rows: z.array(choiceRowSchema),
   /** Pairs whose order is known. */
   pairs: z.array(pairSchema),
-  /** Pairs whose difference is too small to count. */
+  /** Pairs whose difference is too small to matter. */
   equal: z.array(names),
-  /** Pairs that more starts may order. */
+  /** Pairs whose order is inconclusive; more trials may resolve it. */
   undecided: z.array(names),
-  /** The same pairs with their ratios; absent in choices of method 1. */
+  /** The `undecided` pairs with their ratios; absent if `method` is 1. */
   inconclusive: z.array(inconclusiveSchema).optional(),
-  /** The version of the method that ordered the pairs; absent for 1. */
+  /** The version of the method that ordered the pairs; absent for version 1. */
   method: z.int().positive().optional(),
-  /** What the program that measures needs by itself, with the engine `null`. */
+  /** The overhead of the benchmark harness itself, measured with the `null` engine. */
   harness: choiceRowSchema.optional(),
-  /** Number of times that each engine was started. */
+  /** The number of trials of each engine. */
   starts: z.int().nonnegative(),
   /** Compressed size / original size of the values, 0 to 1; absent for YCSB's own values. */
   compressionRatio: z.number().min(0).max(1).optional(),
-  /** Throughput by the size of the memory; absent for a single size. */
+  /** Throughput as a function of the memory limit; absent if only one limit was measured. */
   curve: z.array(pointSchema).optional(),
   /** How the costs grow with the data; absent where only one size was measured. */
   growth: growthSchema.optional(),
-  /** Present if less data stood for what was asked. All figures are those of the smaller store. */
+  /** Present if the requested data size was scaled down. All metrics describe the smaller store. */
   scale: scaleSchema.optional(),
 });
 

@@ -1,4 +1,4 @@
-// The document of `choose --json`: which engine to use or, with `--try`, which settings.
+// The output of `choose --json`: which engine to use or, with `--try`, which settings.
 
 import { z } from "zod";
 import { choiceRowSchema, choiceSchema, neededSchema, pairSchema, scaleSchema } from "./choice.ts";
@@ -14,9 +14,9 @@ const gainSchema = z.object({
 
 /** Settings that were measured side by side with the defaults. */
 const candidateSchema = choiceRowSchema.extend({
-  /** The profiles that it combines; empty for the defaults. */
+  /** The settings profiles that the candidate combines; empty for the defaults. */
   profiles: z.array(z.string()).readonly(),
-  /** All that differ from the defaults. */
+  /** All settings that differ from the defaults. */
   settings: settingValuesSchema,
   /** Why these settings may help. */
   why: z.string(),
@@ -29,13 +29,15 @@ const costSchema = z.object({ settings: z.number().optional(), defaults: z.numbe
 
 const tuningSchema = z.object({
   /**
-   * `as-good`: the defaults stay, and `outcome` says why. `not-proved` follows an interrupt.
-   * `failed`: the defaults could not be measured. `not-compared`: no profile could.
+   * `as-good`: keep the defaults; `outcome` gives the reason. `not-proved`: the command was
+   * interrupted. `failed`: the defaults could not be measured. `not-compared`: no profile could be
+   * measured.
    */
   verdict: z.enum(["better", "as-good", "not-proved", "failed", "not-compared"]),
   /**
-   * The verdict, with `as-good` split in three. `no-gain`: no profile is faster by the margin.
-   * `inconclusive`: one may be. `no-candidate`: every profile failed or missed a requirement.
+   * The verdict, with `as-good` split into three cases. `no-gain`: no profile is faster by at least
+   * the margin. `inconclusive`: a profile may be faster. `no-candidate`: every profile failed or
+   * missed a requirement.
    */
   outcome: z.enum([
     "better",
@@ -46,12 +48,12 @@ const tuningSchema = z.object({
     "failed",
     "not-compared",
   ]),
-  /** The answer in sentences. */
+  /** The recommendation as prose. */
   text: z.string(),
   engine: z.string(),
   /** The recommended settings. */
   settings: settingValuesSchema,
-  /** The same as command-line arguments. */
+  /** The recommended settings as command-line arguments. */
   flags: z.array(z.string()),
   /** The file in which the command was saved with these settings. */
   file: z.string().optional(),
@@ -60,16 +62,19 @@ const tuningSchema = z.object({
   cost: z.object({ peakMemoryBytes: costSchema, diskBytes: costSchema }),
   /** The first stage: the defaults, then each profile. */
   tried: z.array(candidateSchema).readonly(),
-  /** The second stage, on new stores: the defaults and one challenger. Absent if it did not run. */
+  /**
+   * The second stage, which measures the defaults and the best candidate again on new stores.
+   * Absent if it did not run.
+   */
   proof: z.array(candidateSchema).readonly().optional(),
-  /** Present if a smaller store stood for the one that was asked for. */
+  /** Present if the requested store size was scaled down. */
   scale: scaleSchema.optional(),
   /** The noise of the first stage; absent if fewer than two candidates were measured. */
   noise: z
     .object({
       /** The standard deviation of the logarithm of the throughput; 0.05 is about 5 %. */
       deviation: z.number(),
-      /** The value of `--seconds` that detects a gain of 15 % in spite of it. */
+      /** The value of `--seconds` needed to detect a gain of 15 % at this noise level. */
       secondsNeeded: z.number(),
     })
     .optional(),
@@ -79,7 +84,7 @@ const tuningSchema = z.object({
   starts: z.object({ profiles: z.int().nonnegative(), proof: z.int().nonnegative() }),
 });
 
-/** What distinguishes one of several answers. */
+/** The fields that identify an answer when the command ran for several combinations of options. */
 const questionShape = {
   /** The settings in which the answers differ. */
   factors: factorsSchema,
@@ -96,10 +101,11 @@ const answersSchema = z.object({
 /** A public format: only additions are allowed. */
 export const chooseSchema = z.union([choiceSchema, tuningSchema, answersSchema]);
 
-/** The answer of `choose --try`. */
+/** The output of `choose --try`. */
 export type TuningDocument = z.infer<typeof tuningSchema>;
 /**
- * A choice of engines (it has `answer`), the settings that `--try` found (it has `verdict`), or
- * `answers` with one of either for each combination of the listed values.
+ * One of three forms: an engine recommendation (with `answer`), the settings that `--try` found
+ * (with `verdict`), or `answers`, which holds one of those two for each combination of the listed
+ * option values.
  */
 export type ChooseDocument = z.infer<typeof chooseSchema>;

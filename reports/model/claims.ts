@@ -1,4 +1,4 @@
-// A claim of an experiment with its verdict, as a result stores it.
+// An experiment's claim and its verdict, as stored in a result.
 
 import { z } from "zod";
 
@@ -6,33 +6,35 @@ export const CLAIM_VERDICTS = ["holds", "fails", "undecided"] as const;
 
 const caseSchema = z.object({
   verdict: z.enum(CLAIM_VERDICTS),
-  /** The value, or its ratio to that of the other side; absent if no usable run has it. */
+  /** The measured value, or the ratio of the claim's two sides; absent if no usable run has it. */
   measured: z.number().optional(),
-  /** Where the true value is, with the confidence of all claims together. */
+  /** The confidence interval. The confidence level applies to all claims jointly. */
   interval: z.tuple([z.number(), z.number()]).optional(),
-  /** Why nothing is decided, or what of several comparisons decided it. */
+  /** Why the claim is undecided, or which of several comparisons decided it. */
   reason: z.string().optional(),
 });
 
 export const claimSchema = caseSchema.extend({
-  /** As it stands in the experiment. */
+  /** The claim as written in the experiment file. */
   claim: z.string(),
-  /** What the source has measured, as text. */
+  /** The value that the cited source reports, as text. */
   published: z.string().optional(),
   source: z.string().optional(),
-  /** Whether it may fail on another machine, which then decides nothing. */
+  /** "here" marks a machine-dependent claim: a failure on another machine does not refute it. */
   holds: z.literal("here").optional(),
-  /** The verdict in the result that this one repeats. */
+  /** The verdict in the original result, if this result is a reproduction. */
   before: z.enum(CLAIM_VERDICTS).optional(),
-  /** Of `measured`: ops/s, ns, bytes, share, times, count, periods. */
+  /** The unit of `measured`: ops/s, ns, bytes, share, times, count or periods. */
   unit: z.string(),
-  /** The version of the method that gave the verdict; absent for 1. */
+  /** The version of the method that produced the verdict; absent for version 1. */
   method: z.int().positive().optional(),
-  /** What a reader may get wrong about the verdict, as that the other rate disagrees. */
+  /** A caveat about the verdict, for example that the other throughput metric contradicts it. */
   warning: z.string().optional(),
-  /** The setting of the case that is farthest from holding; the claim has its values. */
+  /**
+   * The setting of the case that is furthest from holding. The claim reports that case's values.
+   */
   worst: z.string().optional(),
-  /** Each setting that the claim does not name; absent for a single one. */
+  /** One case for each setting that the claim leaves unspecified; absent if there is only one. */
   cases: z.array(caseSchema.extend({ setting: z.string() })).optional(),
 });
 
@@ -40,5 +42,5 @@ export type ClaimVerdict = (typeof CLAIM_VERDICTS)[number];
 export type ClaimCase = z.infer<typeof caseSchema>;
 export type JudgedClaim = z.infer<typeof claimSchema>;
 
-/** Stands for an infinite ratio, which JSON does not have. */
+/** Represents an infinite ratio, because JSON cannot encode Infinity. */
 export const UNBOUNDED = 1e300;

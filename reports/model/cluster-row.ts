@@ -1,26 +1,27 @@
-// The parts of a row that only clusters have: their configuration, and what their readers saw.
+// The fields that only cluster rows have: the cluster's configuration and the consistency that its
+// clients observed.
 
 import { z } from "zod";
 
-/** Configuration of a cluster and its clients; fields without a meaning for it are absent. */
+/** The configuration of a cluster and its clients. Fields that do not apply are absent. */
 export const clusterSchema = z.object({
   nodes: z.int().positive(),
   /** Number of replicas per key. */
   n: z.int().positive(),
-  /** Answers required for a read (r) and a write (w); absent when `level` is set. */
+  /** The replies required for a read (r) and a write (w); absent when `level` is set. */
   r: z.int().nonnegative().optional(),
   w: z.int().nonnegative().optional(),
   /** Consistency level instead of r and w: QUORUM, ONE, ... */
   level: z.string().optional(),
-  /** The same where reads and writes have different ones. */
+  /** Separate consistency levels, used when reads and writes differ. */
   readLevel: z.string().optional(),
   writeLevel: z.string().optional(),
-  /** For levels, whether each read asks a replica that has every write acknowledged before it. */
+  /** With consistency levels, whether read and write quorums always overlap. */
   alwaysMeet: z.boolean().optional(),
-  /** Levels of another database, by its own names. */
+  /** The read and write consistency levels of an external database, in its own terms. */
   reads: z.string().optional(),
   writes: z.string().optional(),
-  /** Answers that must come from primary replicas, for reads (pr) and writes (pw). */
+  /** The replies that must come from primary replicas, for reads (pr) and writes (pw). */
   pr: z.int().positive().optional(),
   pw: z.int().positive().optional(),
   /** Conflict resolution: dvv, vector-clock, lww or linearizable. */
@@ -34,36 +35,38 @@ export const clusterSchema = z.object({
   /** Number of nodes by data centre, and latency between centres; absent with a single centre. */
   centres: z.record(z.string(), z.int().positive()).optional(),
   wanMs: z.number().optional(),
-  /** Replicas per key, and clients, by data centre; absent with a single centre. */
+  /**
+   * The number of replicas per key and of clients in each data centre; absent with a single centre.
+   */
   replicas: z.record(z.string(), z.int().nonnegative()).optional(),
   clients: z.record(z.string(), z.int().nonnegative()).optional(),
   /** Name of the latency model, if the cluster ran in virtual time. */
   latency: z.string().optional(),
 });
 
-/** Whether all that clients saw of some records has an order that explains it. */
+/** The result of a linearizability check of the client history of some of the records. */
 export const linearizableSchema = z.object({
   /** "unknown" where the search would have taken too long. */
   verdict: z.union([z.boolean(), z.literal("unknown")]),
-  /** What was judged: all operations of so many records. */
+  /** The size of the checked history, which contains all operations on `keys` records. */
   operations: z.int().nonnegative(),
   keys: z.int().nonnegative(),
-  /** The fewest operations that show why not, a line for each. */
+  /** A minimal counterexample, with one line per operation. */
   example: z.array(z.string()).optional(),
 });
 
-/** What a store promises to those who read, by its makers' word. */
+/** The read consistency guarantee that a store claims in its documentation. */
 export const PROMISES = ["linearizable", "fresh", "fresh until failover", "eventual"] as const;
 
-/** Staleness of reads, measured if each value identifies the write that it is from. */
+/** The staleness of reads. It is measured when each value identifies the write that produced it. */
 export const stalenessSchema = z.object({
-  /** Number of reads that were judged. */
+  /** Number of reads that were checked. */
   reads: z.int().nonnegative(),
   /** Number of reads that missed a write acknowledged before they began. */
   staleReads: z.int().nonnegative(),
   /** The 95 % confidence interval (Wilson's) of staleReads / reads, 0 to 1. */
   interval: z.tuple([z.number(), z.number()]),
-  /** The same figures by the reader's data centre; absent with a single centre. */
+  /** The same counts for each client data centre; absent with a single centre. */
   centres: z
     .record(
       z.string(),
@@ -74,7 +77,10 @@ export const stalenessSchema = z.object({
   versionsBehindMax: z.int().nonnegative(),
   /** How long the values of stale reads had been out of date; absent without stale reads. */
   behindMs: z.object({ p50: z.number(), p99: z.number(), max: z.number() }).optional(),
-  /** The same of another run, in which nodes or data centres were cut off from the others. */
+  /**
+   * The staleness in a separate run, in which the nodes or data centres in `of` were partitioned
+   * from the rest.
+   */
   withLoss: z
     .object({
       of: z.array(z.string()),
@@ -87,45 +93,50 @@ export const stalenessSchema = z.object({
   /** Simulated one-way latency between distant replicas; absent if all are close. */
   oneWayMs: z.number().optional(),
   /**
-   * A second run, slowed down to span many round trips. The counts here are then from the run with
-   * the higher share of stale reads, and `behindMs` is from the one with the longer maximum.
+   * A second run, slowed down to span many round trips. If it is present, the counts in this object
+   * come from the run with the higher fraction of stale reads, and `behindMs` comes from the run
+   * with the larger maximum.
    */
   pacedRun: z.object({ clients: z.int(), thinkMs: z.number(), elapsedMs: z.number() }).optional(),
   /** Number of acknowledged writes. */
   writes: z.int().nonnegative(),
   /** Number of writes missed by a read that began after their acknowledgement. */
   writesMissed: z.int().nonnegative(),
-  /** Number of writes that were gone at the end although no later write had seen them. */
+  /** Number of writes that were missing at the end although no later write had observed them. */
   lostUpdates: z.int().nonnegative(),
   /**
-   * Acknowledged writes that the store itself has lost; the other lost updates were undone by
-   * clients that changed the same record at the same time.
+   * Number of acknowledged writes that the store itself lost. The remaining lost updates were
+   * overwritten by clients that changed the same record concurrently.
    */
   gone: z.int().nonnegative().optional(),
-  /** Those from before the measurement, which `writes` leaves out; absent without any. */
+  /** Lost writes from before the measurement, which `writes` does not include; absent if 0. */
   goneEarlier: z.int().positive().optional(),
-  /** Records that could not be read at the end, whose writes may be gone; absent without any. */
+  /** Records that could not be read at the end, so their writes may be lost; absent if 0. */
   unread: z.int().positive().optional(),
-  /** One that is gone as a history, a line for each event; absent without any. */
+  /** The history of one lost write, with one line per event; absent if no write was lost. */
   goneExample: z.array(z.string()).optional(),
-  /** Reads that missed a write of their client; below, reads older than its previous read. */
+  /** Number of read-your-writes violations: reads that missed a write by the same client. */
   ownWritesMissed: z.int().nonnegative(),
+  /** Number of monotonic-reads violations: reads older than the client's previous read. */
   readsGoneBack: z.int().nonnegative(),
   /**
-   * For the levels of this run: no order of events but the real one; reads see all acknowledged
-   * writes, always or until another server takes over; or reads may be out of date.
+   * The guarantee at this run's consistency levels. `linearizable`: operations take effect in
+   * real-time order. `fresh`: reads see all acknowledged writes. `fresh until failover`: the same,
+   * until another server takes over. `eventual`: reads may be stale.
    */
   promise: z.enum(PROMISES).optional(),
-  /** Whether no fault may lose an acknowledged write, whatever reads see; absent if it may. */
+  /**
+   * Set if the store guarantees that no fault loses an acknowledged write, even if reads are stale.
+   */
   keepsWrites: z.literal(true).optional(),
-  /** Absent where nothing like it is promised or was judged. */
+  /** Absent if the store does not guarantee linearizability, or if it was not checked. */
   linearizable: linearizableSchema.optional(),
   /** Predicted from one-way latencies and the gaps between writes and reads, not from outcomes. */
   predicted: z
     .object({
-      /** Predicted share of the same reads, 0 to 1. */
+      /** The predicted fraction of the same reads that are stale, from 0 to 1. */
       staleFraction: z.number(),
-      /** Source of the latencies, as text for people. */
+      /** A human-readable description of where the latencies came from. */
       from: z.string(),
     })
     .optional(),

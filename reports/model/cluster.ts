@@ -1,10 +1,10 @@
-// The documents of `cluster`, `node`, `agent`, `stores up`, `get`, `put`, `delete` and `scan`.
+// The JSON output of `cluster`, `node`, `agent`, `stores up`, `get`, `put`, `delete` and `scan`.
 
 import { z } from "zod";
 
 const textsSchema = z.array(z.string()).readonly();
 
-/** A node process that serves. */
+/** A running node process. */
 export const startedNodeSchema = z.object({
   id: z.string(),
   address: z.string(),
@@ -30,7 +30,7 @@ export const clusterStatusSchema = z.object({
   node: z.string(),
   /** The version of the ring. */
   epoch: z.int(),
-  /** How far the current ring change is. */
+  /** The current step of the ring change in progress. */
   step: z.string(),
   members: z
     .array(
@@ -56,21 +56,21 @@ export const clusterStatusSchema = z.object({
   compactionFailures: textsSchema,
 });
 
-/** Of `cluster join`, `leave` and `replace`. */
+/** The output of `cluster join`, `cluster leave` and `cluster replace`. */
 export const ringChangeSchema = z.object({
-  /** The share of the ring that moves, 0 to 1. */
+  /** The fraction of the ring that changes owner, from 0 to 1. */
   moved: z.number(),
-  /** The lowest share that must move so that every node owns its share by capacity. */
+  /** The smallest fraction that must move for ownership to be proportional to node capacity. */
   ideal: z.number(),
   warnings: textsSchema,
 });
 
-/** One line of `scan`. Several values are siblings. */
+/** One line of `scan` output. Multiple values are siblings (concurrent versions). */
 export const scanEntrySchema = z.object({ key: z.string(), values: textsSchema });
 
-/** Of `get`, and of `put` and `delete`, which read the key after the write. */
+/** The output of `get`, and of `put` and `delete`, which read the key back after the write. */
 export const keyValueSchema = scanEntrySchema.extend({
-  /** The value for `--context` that replaces these values. */
+  /** The causal context. Pass it as `--context` to overwrite these values. */
   context: z.string().nullable(),
   /** The replicas and fallback nodes that answered, and their data centres. */
   answeredBy: z.object({ primaries: textsSchema, fallbacks: textsSchema, dcs: textsSchema }),

@@ -1,4 +1,4 @@
-// The document of `conform --json`.
+// The output of `conform --json`.
 
 import { z } from "zod";
 import { resultSchema } from "./result.ts";
@@ -6,20 +6,23 @@ import { resultSchema } from "./result.ts";
 const caseSchema = z.object({
   name: z.string(),
   /**
-   * R1 to R9 of the engine contract, P1 to P4 of compaction policies, or the method, claim or
-   * setting that documents the rule.
+   * The rule that the case tests: R1 to R9 of the engine contract (engines/engine.ts), P1 to P4 for
+   * compaction policies (engines/lsm/policy.ts), or the method, claim or setting that documents it.
    */
   rule: z.string(),
-  /** The rule in words. */
+  /** The text of the rule. */
   ruleText: z.string(),
-  /** Claims of the manifest that the case tests: "scanIsolation", "durability sync". */
+  /**
+   * The capabilities from the engine's manifest that the case tests, such as "scanIsolation" or
+   * "durability sync".
+   */
   claims: z.array(z.string()),
   outcome: z.enum(["passed", "failed", "not-applicable"]),
   /** Expected and observed behaviour, for failed cases. */
   message: z.string().optional(),
   /** Reason why the case does not apply. */
   reason: z.string().optional(),
-  /** Command that repeats a failed case. */
+  /** The command that reproduces a failed case. */
   repeat: z.string().optional(),
 });
 
@@ -39,7 +42,7 @@ export const conformSchema = z.object({
   passed: z.int(),
   failed: z.int(),
   notApplicable: z.int(),
-  /** Whether cases are missing because of an interrupt. */
+  /** Whether the command was interrupted before it had run all cases. */
   partial: z.boolean(),
   /** Distinct rules of the failed cases. */
   brokenRules: z.array(z.string()),

@@ -1,9 +1,9 @@
-// Hashes the values of results. Every worker imports this file, so it must not import the schemas:
-// loading them would take a third of the time in which a worker starts.
+// Hashes the values in results. Every worker imports this file, so it must not import the schemas:
+// loading them would take a third of a worker's startup time.
 
 import { createHash } from "node:crypto";
 
-/** The SHA-256 of a value, whatever the order of its fields. */
+/** Returns the SHA-256 hash of a value's JSON, independent of the order of its properties. */
 export function digestOf(value: unknown): string {
   const text = JSON.stringify(value, (_name, each) => {
     if (!isRecord(each)) return each;
@@ -12,7 +12,10 @@ export function digestOf(value: unknown): string {
   return createHash("sha256").update(text).digest("hex");
 }
 
-/** No measurement has more than five digits; counts and sizes stay exact. */
+/**
+ * Rounds non-integers to five significant digits, which is more than any measurement has. Counts
+ * and sizes are integers and stay exact.
+ */
 export function rounded(value: unknown): unknown {
   return typeof value === "number" && !Number.isInteger(value) ? +value.toPrecision(5) : value;
 }

@@ -1,19 +1,20 @@
-// The document of `doctor --json`.
+// The output of `doctor --json`.
 
 import { z } from "zod";
 
 export const doctorSchema = z.object({
   schemaVersion: z.literal(1),
+  /** Whether the machine is suitable for benchmarking. */
   fit: z.boolean(),
   /** Whether Ctrl-C ended the measurements early. */
   partial: z.boolean(),
-  /** Checks, the worst first. */
+  /** The checks, worst first. */
   checks: z.array(
     z.object({
       name: z.string(),
       state: z.enum(["good", "poor", "unknown"]),
       found: z.string(),
-      /** Remedy; empty when nothing is wrong. */
+      /** Advice on how to fix the problem; empty if nothing is wrong. */
       cure: z.string(),
     }),
   ),

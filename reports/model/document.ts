@@ -1,16 +1,16 @@
-// What is checked of a JSON document before its fields, and the errors of reports. It is apart from
-// the schemas because every process that measures an engine loads it, and schemas take longer to
-// load than the engine does.
+// The error type for reports, and the checks of a JSON document that precede schema validation.
+// This file is separate from the schemas because every process that measures an engine loads it,
+// and the schemas take longer to load than the engine does.
 
 /**
- * Errors of reports that a user can meet. Decide by `code`, never by the message.
+ * User-facing errors for results and reports. Dispatch on `code`, never on the message.
  *
  * - `REPORT_JSON`: the text is not JSON.
  * - `REPORT_VERSION`: the JSON has another schema version, or is not a result.
  * - `REPORT_SCHEMA`: a field is missing or invalid; `field` names it.
  * - `REPORT_HISTOGRAM`: a histogram in the result cannot be decoded; `field` names it.
  * - `REPORT_UNSOUND`: a result contradicts itself, or was changed after it was published.
- * - `REPORT_PACKAGE`: the package that draws charts for files is not installed.
+ * - `REPORT_PACKAGE`: the package that exports charts to files is not installed.
  */
 export type ReportErrorCode =
   | "REPORT_JSON"
@@ -22,7 +22,9 @@ export type ReportErrorCode =
 
 export class ReportError extends Error {
   readonly code: ReportErrorCode;
-  /** Path of the field in the result, as `rows[3].opsPerSec`; absent if no field is involved. */
+  /**
+   * The path of the field in the result, such as `rows[3].opsPerSec`; absent if none is involved.
+   */
   readonly field: string | undefined;
 
   constructor(code: ReportErrorCode, message: string, field?: string, cause?: unknown) {
@@ -51,9 +53,10 @@ export function checkVersion(value: unknown, source: string): void {
   if (version === RESULT_SCHEMA_VERSION) return;
   const found =
     version === undefined
-      ? "has no schemaVersion: it is not a result of ringbench"
+      ? "has no schemaVersion, so it is not a ringbench result"
       : `has schemaVersion ${oneLine(JSON.stringify(version))}`;
-  const message = `${source} ${found}; this ringbench reads version ${RESULT_SCHEMA_VERSION}`;
+  const message =
+    `${source} ${found}; this release of ringbench reads ` + `version ${RESULT_SCHEMA_VERSION}`;
   throw new ReportError("REPORT_VERSION", message, "schemaVersion");
 }
 

@@ -1,7 +1,8 @@
-// The schema of what each command prints with `--json`.
+// The schema of each command's `--json` output.
 //
-// All are public formats: fields may be added, but never removed, renamed or given another meaning.
-// So the schemas accept unknown fields. This module loads all of them: import it on demand.
+// All of them are public formats: fields may be added, but never removed, renamed or given another
+// meaning. The schemas therefore accept unknown fields. This module loads every schema, so import
+// it only on demand.
 
 import type { z } from "zod";
 import { checkHistorySchema } from "./check-history.ts";
@@ -37,50 +38,53 @@ export interface JsonDocument {
   readonly schema: z.ZodType;
 }
 
-const RESULT = { title: "A result of ringbench", schema: resultSchema };
+const RESULT = { title: "A ringbench result", schema: resultSchema };
 
-/** By command, followed by a flag if that selects another document. */
+/** The documents, keyed by command, plus a flag where the flag selects a different document. */
 export const DOCUMENTS = {
-  choose: { title: "What ringbench choose recommends", schema: chooseSchema },
+  choose: { title: "The recommendation of ringbench choose", schema: chooseSchema },
   engines: RESULT,
   "engines --suite faults": {
-    title: "What ringbench engines --suite faults found",
+    title: "The results of ringbench engines --suite faults",
     schema: faultResultSchema,
   },
   run: RESULT,
   "ycsb load": RESULT,
   "ycsb run": RESULT,
-  quorum: { title: "What ringbench quorum measures", schema: quorumSchema },
+  quorum: { title: "The measurements of ringbench quorum", schema: quorumSchema },
   "quorum --predict": {
-    title: "What ringbench quorum --predict predicts",
+    title: "The predictions of ringbench quorum --predict",
     schema: predictionSchema,
   },
-  settings: { title: "The settings of engines", schema: engineSettingsSchema },
+  settings: { title: "Engine settings", schema: engineSettingsSchema },
   report: { title: "The files of a report", schema: reportPathsSchema },
-  charts: { title: "The files of charts", schema: chartPathsSchema },
-  publish: { title: "What ringbench publish wrote or checked", schema: publishSchema },
+  charts: { title: "The exported chart files", schema: chartPathsSchema },
+  publish: { title: "The results that ringbench publish wrote or checked", schema: publishSchema },
   "gate compare": { title: "The verdict of ringbench gate compare", schema: gateSchema },
   "gate ab": { title: "The verdict of ringbench gate ab", schema: gateAbSchema },
-  "gate calibrate": { title: "What a gate can detect", schema: calibrationSchema },
-  "gate history": { title: "What ringbench gate history found", schema: gateHistorySchema },
-  "check-history": { title: "What ringbench check-history found", schema: checkHistorySchema },
+  "gate calibrate": {
+    title: "The smallest slowdowns that a gate can detect",
+    schema: calibrationSchema,
+  },
+  "gate history": { title: "The results of ringbench gate history", schema: gateHistorySchema },
+  "check-history": { title: "The results of ringbench check-history", schema: checkHistorySchema },
   hlog: { title: "The summary of an interval log", schema: logSummarySchema },
-  generate: { title: "What ringbench generate drew", schema: generateSchema },
-  conform: { title: "What ringbench conform found", schema: conformSchema },
-  verify: { title: "What ringbench verify found", schema: verifySchema },
-  repair: { title: "What ringbench repair saved", schema: repairSchema },
-  doctor: { title: "What ringbench doctor found", schema: doctorSchema },
-  sim: { title: "What ringbench sim saw", schema: simSchema },
-  node: { title: "A node that serves", schema: startedNodeSchema },
-  agent: { title: "An agent that listens", schema: startedAgentSchema },
-  "stores up": { title: "A database that serves", schema: startedStoreSchema },
-  "cluster up": { title: "A cluster that serves", schema: clusterUpSchema },
-  "cluster start": { title: "A node that serves", schema: startedNodeSchema },
+  generate: { title: "The item counts from ringbench generate", schema: generateSchema },
+  conform: { title: "The results of ringbench conform", schema: conformSchema },
+  verify: { title: "The results of ringbench verify", schema: verifySchema },
+  repair: { title: "The data recovered by ringbench repair", schema: repairSchema },
+  doctor: { title: "The results of ringbench doctor", schema: doctorSchema },
+  sim: { title: "The results of ringbench sim", schema: simSchema },
+  node: { title: "A running node", schema: startedNodeSchema },
+  agent: { title: "A running agent", schema: startedAgentSchema },
+  "stores up": { title: "A running database", schema: startedStoreSchema },
+  "cluster up": { title: "A running cluster", schema: clusterUpSchema },
+  "cluster start": { title: "A running node", schema: startedNodeSchema },
   "cluster add": { title: "A node that has joined", schema: addedNodeSchema },
   "cluster status": { title: "The state of a cluster", schema: clusterStatusSchema },
-  "cluster join": { title: "A change of the ring", schema: ringChangeSchema },
-  "cluster leave": { title: "A change of the ring", schema: ringChangeSchema },
-  "cluster replace": { title: "A change of the ring", schema: ringChangeSchema },
+  "cluster join": { title: "A ring change", schema: ringChangeSchema },
+  "cluster leave": { title: "A ring change", schema: ringChangeSchema },
+  "cluster replace": { title: "A ring change", schema: ringChangeSchema },
   get: { title: "A key and its values", schema: keyValueSchema },
   put: { title: "A key and its values", schema: keyValueSchema },
   delete: { title: "A key and its values", schema: keyValueSchema },

@@ -1,4 +1,4 @@
-// The document of `settings --json`: what engines declare about their settings.
+// The output of `settings --json`: the settings that each engine declares.
 
 import { z } from "zod";
 
@@ -11,14 +11,14 @@ const settingSchema = z.object({
   kind: z.enum(["boolean", "integer", "choice", "module"]),
   meaning: z.string(),
   default: valueSchema,
-  /** The default in words, if it follows from the cache or from other settings. */
+  /** A description of the default, if it is derived from the cache size or from other settings. */
   defaultText: z.string().optional(),
   /** The range of an integer, inclusive. */
   min: z.number().optional(),
   max: z.number().optional(),
-  /** The values of a choice. */
+  /** The allowed values of a setting of kind `choice`. */
   values: z.array(z.string()).readonly().optional(),
-  /** What the range does not say, such as a dependence on another setting. */
+  /** Constraints in addition to the range, such as a dependency on another setting. */
   rangeNote: z.string().optional(),
 });
 

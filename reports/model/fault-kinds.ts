@@ -1,61 +1,61 @@
-// What can happen to the store of an engine in `engines --suite faults`.
+// The faults that `engines --suite faults` injects into an engine's store.
 
 interface FaultKind {
-  /** What is done, and to whom it happens. */
+  /** Describes the fault and a real-world cause of it. */
   readonly what: string;
-  /** What a lie here means for a user. */
+  /** The consequence for a user if an engine mishandles the fault. */
   readonly meaning: string;
 }
 
-/** In the order of the table. */
+/** The faults, in the order of the report's table. */
 export const FAULTS = {
   "changed byte": {
-    what: "One byte of one file is another, as after an error of a disk, a cable or memory.",
-    meaning: "A program goes on with data that is wrong, and copies it into its backups.",
+    what: "One byte of one file is changed, as after a disk, cable or memory error.",
+    meaning: "The application keeps running with corrupt data, and copies it into its backups.",
   },
   "cut file": {
-    what: "The end of one file is gone, as after a copy that was interrupted.",
-    meaning: "Records are gone, and nobody is told to look for the rest.",
+    what: "One file is truncated, as after an interrupted copy.",
+    meaning: "Records are lost, and no error prompts anyone to recover them.",
   },
   "swapped blocks": {
-    what: "Two blocks of 512 bytes next to each other have changed places.",
-    meaning: "Each block is sound by itself: only an engine that checks places notices.",
+    what: "Two adjacent 512-byte blocks are swapped.",
+    meaning: "Each block is valid by itself, so only an engine that verifies positions detects it.",
   },
   "zeroed block": {
-    what: "A block of 512 bytes is zeros, as after a write that a file system has lost.",
-    meaning: "Records are gone, and nobody is told.",
+    what: "A 512-byte block is zeroed, as after a write that the file system lost.",
+    meaning: "Records are silently lost.",
   },
   "repeated block": {
-    what: "A block of 512 bytes has the content of the one before.",
-    meaning: "Old data stands where newer data was.",
+    what: "A 512-byte block is overwritten with a copy of the preceding block.",
+    meaning: "Old data replaces newer data.",
   },
   "missing file": {
-    what: "One file is gone, as after a cleaning by hand or a backup that left it out.",
-    meaning: "The store opens as if all were well, without a part of its records.",
+    what: "One file is missing, as after a manual cleanup or an incomplete backup.",
+    meaning: "The store opens without an error, but some of its records are missing.",
   },
   "older file": {
-    what: "One file is that of an earlier moment, as after a backup of a store in use.",
-    meaning: "New records are gone, or deleted ones are back.",
+    what: "One file is replaced by an earlier version, as after a backup of a live store.",
+    meaning: "New records are lost, or deleted records reappear.",
   },
   "kill -9": {
-    what: "The process is killed while it writes, as by a system that runs out of memory.",
-    meaning: "What was acknowledged is gone after a mere restart.",
+    what: "The process is killed while it is writing, as by the out-of-memory killer.",
+    meaning: "Acknowledged writes are lost after a simple restart.",
   },
   "full disk": {
-    what: "The disk is full for a while, and has room again.",
-    meaning: "A full disk costs more than the writes that were refused.",
+    what: "The disk is full for a while, and then has free space again.",
+    meaning: "A full disk loses more than the writes that were rejected.",
   },
   "failing disk": {
     what: "Some reads, writes, syncs or renames fail.",
-    meaning: "A write is acknowledged that never arrived, or a failed one appears later.",
+    meaning: "A write is acknowledged but never stored, or a failed write appears later.",
   },
   "crash point": {
-    what: "The process ends at each of its changes to files, and again while it recovers.",
-    meaning: "One unlucky moment makes a store unreadable.",
+    what: "The process crashes at each file modification in turn, and again during recovery.",
+    meaning: "A crash at the wrong moment leaves the store unreadable.",
   },
   "power loss": {
-    what: "The power fails; of what was not synced the disk keeps anything, or nothing.",
-    meaning: "What was acknowledged, or flushed at level os, is gone.",
+    what: "The power fails, and the disk keeps an arbitrary part of the unsynced data, or none.",
+    meaning: "Writes that were acknowledged, or flushed at durability os, are lost.",
   },
 } as const satisfies Readonly<Record<string, FaultKind>>;
 

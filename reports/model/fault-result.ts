@@ -1,11 +1,11 @@
-// The document of `engines --suite faults`: what became of each engine's store after each fault.
+// The output of `engines --suite faults`: the state of each engine's store after each fault.
 
 import { z } from "zod";
 import { parseJson } from "./document.ts";
 import { FAULT_NAMES } from "./fault-kinds.ts";
 import { checkDocument, environmentSchema, type Result, resultSchema } from "./result.ts";
 
-/** Outcomes that no engine should have. */
+/** The outcomes that count as incorrect behaviour in any engine. */
 export const LIES = ["wrongValue", "missingKey", "resurrected", "crash", "hang"] as const;
 
 const count = z.int().nonnegative();
@@ -15,30 +15,32 @@ const faultRowSchema = z.object({
   durability: z.enum(["memory", "os", "group", "sync"]),
   fault: z.enum(FAULT_NAMES),
   /**
-   * How many were tried, and how many there are; absent where they have no end. Cases that turned
-   * out to change nothing are in neither.
+   * `cases` is the number of cases tried. `possible` is the number that exist, and is absent if it
+   * is unbounded. Neither includes cases that turned out to change nothing.
    */
   cases: count,
   possible: count.optional(),
-  /** An error said so, or the store did not open. */
+  /** The engine reported an error, or the store failed to open. */
   detected: count,
-  /** Everything was there. */
+  /** All data was intact. */
   recovered: count,
-  /** The last writes are gone from the file that was being written when the process ended. */
+  /**
+   * Only the last writes were lost, from the file that was being written when the process ended.
+   */
   prefix: count,
-  /** A value that was never written, or an old one. */
+  /** A read returned a stale value, or a value that was never written. */
   wrongValue: count,
-  /** A key without its value. */
+  /** A key that should exist was not found. */
   missingKey: count,
-  /** A deleted key that is back. */
+  /** A deleted key reappeared. */
   resurrected: count,
-  /** The process ended. */
+  /** The process crashed. */
   crash: count,
-  /** No answer. */
+  /** The engine stopped responding. */
   hang: count,
-  /** How the cases were made, why there are none, or why not all were tried. */
+  /** How the cases were generated, why there are none, or why not all were tried. */
   note: z.string().optional(),
-  /** The first case with a lie, and the command that shows it again. */
+  /** The first case with an incorrect outcome, and the command that reproduces it. */
   example: z.object({ what: z.string(), command: z.string() }).optional(),
 });
 
@@ -60,7 +62,7 @@ export type FaultRow = z.infer<typeof faultRowSchema>;
 export type FaultResult = z.infer<typeof faultResultSchema>;
 
 /**
- * Parses a document of this suite or of any other run.
+ * Parses either a fault suite result or an ordinary result.
  * @throws ReportError like `parseResult`
  */
 export function parseDocument(text: string, source: string): Result | FaultResult {

@@ -1,4 +1,4 @@
-// The documents of `gate`.
+// The JSON output of the `gate` commands.
 
 import { z } from "zod";
 
@@ -6,7 +6,7 @@ const textsSchema = z.record(z.string(), z.string());
 const verdictSchema = z.enum(["regressed", "improved", "unchanged", "new", "insufficient"]);
 const trendVerdictSchema = verdictSchema.exclude(["new"]);
 
-/** Of `gate compare`. */
+/** The output of `gate compare`. */
 export const gateSchema = z.object({
   verdict: verdictSchema,
   metrics: z.array(
@@ -35,9 +35,9 @@ export const gateSchema = z.object({
   rules: z.object({ alpha: z.number(), minChangePercent: z.number() }),
 });
 
-/** Of `gate ab`. */
+/** The output of `gate ab`. */
 export const gateAbSchema = gateSchema.extend({
-  /** The folder or commit that head was compared with, and why this one. */
+  /** The directory or commit that head was compared with, and why it was chosen. */
   base: z.object({ version: z.string(), reason: z.string() }),
 });
 
@@ -63,28 +63,35 @@ const trendSchema = z.object({
       machine: textsSchema,
       configuration: textsSchema,
       conditions: z.array(z.string()).readonly(),
-      /** Whether the newest commit has the metric; others do not count for the overall verdict. */
+      /**
+       * Whether the newest commit has this metric. If not, it does not affect the overall verdict.
+       */
       current: z.boolean(),
       results: z.number(),
       verdict: trendVerdictSchema,
-      /** Sentences that qualify the verdict; absent without any. */
+      /** Caveats about the verdict; absent if there are none. */
       notes: z.array(z.string()).readonly().optional(),
       changePoints: z.array(
         z.object({
-          /** Index of the first result on the new level, from the oldest. */
+          /** The index of the first result after the change, counting from the oldest result. */
           index: z.number(),
-          /** The change came after the first commit and by the second, with 95 % confidence. */
+          /**
+           * With 95 % confidence, the change came after the first commit and no later than the
+           * second.
+           */
           commits: z.tuple([z.string().nullable(), z.string().nullable()]),
           startedAt: z.string(),
           before: z.number(),
           after: z.number(),
-          /** Positive when the metric rose, whether that is better or worse; null from 0. */
+          /**
+           * Positive if the metric rose, whether that is better or worse; null if `before` is 0.
+           */
           changePercent: z.number().nullable(),
           p: z.number(),
           verdict: z.enum(["regressed", "improved"]),
         }),
       ),
-      /** Results that were left out of the search for changes; absent without any. */
+      /** Results that were excluded from change-point detection; absent if there are none. */
       outliers: z
         .array(
           z.object({
@@ -100,9 +107,9 @@ const trendSchema = z.object({
 
 export const gateHistorySchema = z.union([
   trendSchema,
-  /** With `--add`: how many results were new, and how many the history had already. */
+  /** With `--add`: how many results were new, and how many were already in the history. */
   z.object({ added: z.int(), known: z.int() }),
-  /** With `--series`: the index of the first value on each new level. */
+  /** With `--series`: the index of the first value after each change point. */
   z.object({ changePoints: z.array(z.int()) }),
 ]);
 

@@ -1,4 +1,4 @@
-// The document of `generate --json`.
+// The output of `generate --json`.
 
 import { z } from "zod";
 
@@ -8,7 +8,10 @@ export const generateSchema = z.object({
   seed: z.int(),
   /** Present if `--theta` was given. */
   theta: z.number().optional(),
-  /** How often each item was drawn. `exponential` has one more, for all draws beyond the range. */
+  /**
+   * How often each item was drawn. For `exponential`, an extra last element counts all draws beyond
+   * the range.
+   */
   counts: z.array(z.int()),
 });
 

@@ -1,4 +1,4 @@
-// The document of `hlog --json`: the summary of an HdrHistogram interval log.
+// The output of `hlog --json`: the summary of an HdrHistogram interval log.
 
 import { z } from "zod";
 
@@ -18,9 +18,11 @@ export const logSummarySchema = statisticsSchema.extend({
   startTimeSeconds: z.number(),
   /** Unit of the values; null when the log does not name it. */
   unit: z.string().nullable(),
-  /** Number of intervals that `--from` dropped as they began before the log; absent for 0. */
+  /**
+   * The number of intervals that `--from` dropped for starting before the log's start; absent if 0.
+   */
   beforeStart: z.int().optional(),
-  /** By first appearance. `tag` is null for the intervals without one. */
+  /** The statistics per tag, in order of first appearance. `tag` is null for untagged intervals. */
   tags: z.array(statisticsSchema.extend({ tag: z.string().nullable() })),
 });
 

@@ -1,32 +1,35 @@
-// The documents of `publish`, and the files of a site other than its results (published.ts).
+// The JSON output of `publish`, and the files of a site other than its results (see published.ts).
 
 import { z } from "zod";
 
-/** Takes a result out of the tables. It is a file of its own, since a result never changes. */
+/**
+ * A notice that withdraws or corrects a result, which removes it from the site's tables. It is a
+ * separate file, since a published result never changes.
+ */
 export const noticeSchema = z.object({
   /** ISO 8601, UTC. */
   at: z.string(),
   by: z.string().optional(),
   reason: z.string(),
-  /** The address of the result that takes its place; absent if it is withdrawn. */
+  /** The site address of the result that replaces this one; absent if the result is withdrawn. */
   correctedBy: z.string().optional(),
 });
 
 export type Notice = z.infer<typeof noticeSchema>;
 
-/** `site.json`. */
+/** The contents of `site.json`. */
 export const settingsSchema = z.object({ title: z.string(), licence: z.string() });
 
 export type SiteSettings = z.infer<typeof settingsSchema>;
 
 const checkedSchema = z.object({
   file: z.string(),
-  /** Whether it has no problems. */
+  /** Whether `problems` is empty. */
   isSound: z.boolean(),
   problems: z.array(z.string()).readonly(),
-  /** What would make the result more useful. */
+  /** Optional additions that would make the result more useful. */
   missing: z.array(z.string()).readonly(),
-  /** Whether CI may repeat it, and if not, why. */
+  /** Whether CI may rerun the result. If not, `whyNotRepeatable` gives the reason. */
   isRepeatable: z.boolean(),
   whyNotRepeatable: z.string().optional(),
 });

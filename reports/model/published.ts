@@ -1,8 +1,11 @@
-// A result as a site keeps it: small enough for Git, with who published it, and a checksum.
+// The form in which a results site stores a result: small enough for Git, with publisher details
+// and a checksum.
 //
-//  1. Rows lose their intervals, histograms and samples, and modules their code.
-//  2. The rows stand in columns, so each name is written once, and so is a value that all have.
-//  3. The checksum covers everything else. It shows a change, not who made it.
+//  1. Rows are stored without their intervals, histograms and samples, and modules without their
+//     code.
+//  2. Rows are stored column by column, so each field name is written once, as is a value that is
+//     the same in all rows.
+//  3. The checksum covers everything else. It detects a change, but does not identify its author.
 
 import { z } from "zod";
 import { digestOf, isRecord, rounded } from "./digest.ts";
@@ -10,11 +13,11 @@ import { checkVersion, parseJson, ReportError } from "./document.ts";
 import { checkDocument, type Result, type Row, resultSchema } from "./result.ts";
 
 const publisherSchema = z.object({
-  /** Who measured it; absent if they did not say. */
+  /** The person who ran the measurement; absent if anonymous. */
   by: z.string().optional(),
-  /** The stores that they make. */
+  /** The stores that the publisher develops, as a conflict-of-interest disclosure. */
   makerOf: z.array(z.string()),
-  /** An identifier of SPDX. */
+  /** An SPDX licence identifier. */
   licence: z.string(),
 });
 
@@ -22,7 +25,10 @@ const fileSchema = z.object({
   published: publisherSchema,
   sha256: z.string(),
   rowCount: z.int().min(0).max(100_000),
-  /** By the path of a field: its value in each row, null where it is absent; or that of all. */
+  /**
+   * Maps each field path to its value in each row (null where absent), or to `{ all }` if every row
+   * has the same value.
+   */
   columns: z.record(z.string(), z.union([z.array(z.unknown()), z.object({ all: z.unknown() })])),
 });
 
@@ -31,13 +37,13 @@ export type Publisher = z.infer<typeof publisherSchema>;
 export interface Published {
   readonly result: Result;
   readonly publisher: Publisher;
-  /** Whether the file is as it was published. */
+  /** Whether the checksum matches, which means that the file is unchanged since publication. */
   readonly isSealed: boolean;
 }
 
-/** When an experiment was resumed, oldest first. */
+/** Returns the times at which an experiment was resumed, oldest first. */
 export function resumeTimes({ startedAt, sessions = [] }: Result): string[] {
-  return sessions.map((session) => session.startedAt).filter((at) => at !== startedAt);
+  return sessions.map((session) => session.startedAt).filter((time) => time !== startedAt);
 }
 
 export function isPublished(document: unknown): boolean {
@@ -55,7 +61,7 @@ export function parsePublished(text: string, source: string): Published {
   return { result, publisher, isSealed: digestOf(sealed) === sha256 };
 }
 
-/** Parses a result, or what a site has kept of one. Throws as `parsePublished`. */
+/** Parses a result in either its full or its published form. Throws like `parsePublished`. */
 export function parseAnyResult(text: string, source: string): Result {
   const document = parseJson(text, source);
   if (isPublished(document)) return parsePublished(text, source).result;
@@ -75,7 +81,7 @@ export function columnsOf(rows: readonly Row[]): Columns {
       if (isRecord(value)) add(value, `${path}/`, at);
       else if (value !== undefined) {
         if (!columns.has(path)) columns.set(path, new Array(rows.length).fill(null));
-        // Settings are compared as they are.
+        // Settings are not rounded, because they are compared exactly.
         columns.get(path)![at] = SETTINGS.test(path) ? value : rounded(value);
       }
     }
@@ -101,7 +107,8 @@ function rowsOf(columns: Columns, count: number, source: string): Fields[] {
     const names = path.split("/").map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"));
     const last = names.pop()!;
     if ((Array.isArray(column) && column.length !== count) || path.includes("__proto__")) {
-      const message = `${source}: column ${path} does not fit its ${count} rows`;
+      const message =
+        `${source}: column ${path} has an invalid name or ` + `does not have ${count} rows`;
       throw new ReportError("REPORT_SCHEMA", message, path);
     }
     for (const [at, row] of rows.entries()) {

@@ -1,4 +1,4 @@
-// The documents of `quorum --json` and `quorum --predict --json`.
+// The output of `quorum --json` and `quorum --predict --json`.
 
 import { z } from "zod";
 import { answerSchema, costsSchema, factorsSchema } from "./result.ts";
@@ -11,22 +11,24 @@ const latencies = z.object({
   /** The 95 % confidence interval of the 99th percentile. */
   p99Interval: interval.optional(),
 });
-/** How long stale reads were behind: from the first write that one missed to its own start. */
+/**
+ * How stale the stale reads were: the time from the first missed write to the start of the read.
+ */
 const ages = z.object({ p50: z.number(), p99: z.number(), max: z.number() });
 const losses = z.object({ nodes: z.int(), centres: z.int() });
 
 const quorumRowSchema = z.object({
   /** Number of replicas per key, over all data centres. */
   n: z.int(),
-  /** Replicas that a read waits for, also if a level is given; below, the same for a write. */
+  /** The number of replicas that a read (r) and a write (w) wait for, even if a level is given. */
   r: z.int(),
   w: z.int(),
   /** The level of both reads and writes; null if they were given as counts, or differ. */
   level: z.string().nullable(),
-  /** Present for levels. */
+  /** Present if the quorum was given as consistency levels. */
   readLevel: z.string().optional(),
   writeLevel: z.string().optional(),
-  /** Whether other nodes stand in for replicas that are down. */
+  /** Whether fallback nodes substitute for replicas that are down. */
   sloppy: z.boolean(),
   /** The injected faults, each as its kind and the affected nodes. */
   faults: z.array(z.string()),
@@ -35,18 +37,18 @@ const quorumRowSchema = z.object({
   opsPerSec: z.number(),
   readLatencyNs: latencies,
   writeLatencyNs: latencies,
-  /** Share of reads that missed a write acknowledged before they began, 0 to 1. */
+  /** The fraction of reads that missed a write acknowledged before they began, from 0 to 1. */
   staleReadFraction: z.number(),
-  /** The 95 % confidence interval of that share. */
+  /** The 95 % confidence interval of that fraction. */
   staleReadInterval: interval,
   /** Absent without stale reads. */
   staleForMs: ages.optional(),
   /**
-   * Whether every read must see all writes that were acknowledged before it, whichever replicas
-   * answer. If not, its share of stale reads is merely what was seen.
+   * Whether the setting guarantees that every read sees all writes acknowledged before it,
+   * whichever replicas reply. If not, the stale read fraction is only an observation.
    */
   promisesFresh: z.boolean().optional(),
-  /** Stale reads of the same setting while nodes or data centres were cut off from the others. */
+  /** Stale reads with the same setting while the nodes or data centres in `of` were partitioned. */
   withLoss: z
     .object({
       of: z.array(z.string()),
@@ -63,32 +65,40 @@ const quorumRowSchema = z.object({
         clients: z.int(),
         reads: z.int(),
         staleReads: z.int(),
-        /** Share, 0 to 1. */
+        /** From 0 to 1. */
         staleReadFraction: z.number(),
       }),
     )
     .optional(),
-  /** Replicas, or whole data centres, whose loss still allows requests; present for levels. */
+  /**
+   * How many replicas, or entire data centres, can fail without blocking requests. Present if the
+   * quorum was given as consistency levels.
+   */
   survives: losses.optional(),
   readsSurvive: losses.optional(),
   writesSurvive: losses.optional(),
   /** Replicas, or data centres, that can be destroyed without losing an acknowledged write. */
   durableAgainst: losses.optional(),
-  /** A second run that was slowed down to span many round trips; its staleness counts if worse. */
+  /**
+   * A second run, slowed down to span many round trips. Its staleness is reported if it is worse.
+   */
   pacedRun: z.object({ clients: z.int(), thinkMs: z.number(), elapsedMs: z.number() }).optional(),
-  /** Present if the prediction is well outside the interval of the measured share. */
+  /** Present if the prediction is well outside the confidence interval of the measured fraction. */
   farFromPrediction: z.literal(true).optional(),
-  /** PBS's prediction from the latencies and gaps of the run; null if the model does not apply. */
+  /**
+   * The Probabilistically Bounded Staleness (PBS) prediction, from the run's latencies and
+   * write-to-read gaps; null if the model does not apply.
+   */
   predictedStaleFraction: z.number().nullable(),
-  /** Number of writes that were gone at the end although no later write had seen them. */
+  /** Number of writes that were missing at the end although no later write had observed them. */
   lostUpdates: z.int(),
-  /** Share of the time in which requests were answered, 0 to 1. */
+  /** The fraction of the time during which requests succeeded, from 0 to 1. */
   availability: z.number(),
-  /** The costs of the run have the fields of a result; virtual time has none. */
+  /** The resource usage of the run, with the same fields as in a result; absent in virtual time. */
   costs: costsSchema.optional(),
 });
 
-/** A quorum, with the level of both or, where they differ, with those of reads and writes. */
+/** A recommended quorum. It has `level`, or `readLevel` and `writeLevel` if the two differ. */
 const adviceSchema = z.object({
   r: z.int(),
   w: z.int(),
@@ -111,31 +121,40 @@ const sweepSchema = z.object({
   rows: z.array(quorumRowSchema),
   /** The cheapest quorum that meets the requirements; null without one, or without requirements. */
   advice: adviceSchema.nullable(),
-  /** If no quorum meets the requirements: the nearest one, and what it misses. */
+  /**
+   * If no quorum meets the requirements: the closest quorum, and the requirements that it misses.
+   */
   nearest: adviceSchema.extend({ misses: z.array(z.string()) }).optional(),
-  /** With `--survive` and an advice: whether its acknowledged writes survive each loss. */
+  /**
+   * With `--survive`: whether the recommended quorum's acknowledged writes survive each failure.
+   */
   durable: z.boolean().optional(),
   /** With `--survive`: the cheapest quorum that meets the requirements and `--durable`, or null. */
   durableAdvice: adviceSchema.nullable().optional(),
-  /** Reasons to doubt the measurement, in sentences; absent without any. */
+  /** Warnings about the reliability of the measurement; absent if there are none. */
   warnings: z.array(z.string()).optional(),
-  /** The advice in sentences; absent without requirements. */
+  /** The recommendation as prose; absent if no requirements were given. */
   answer: answerSchema.optional(),
-  /** With `--dc`: nodes by data centre, one-way latency between two of them, impossible levels. */
+  /**
+   * With `--dc`: the number of nodes in each data centre (`centres`), the one-way latency between
+   * data centres (`wanMs`), and the levels that were skipped as impossible (`leftOut`).
+   */
   centres: z.record(z.string(), z.int()).optional(),
   wanMs: z.number().optional(),
   leftOut: z.array(z.string()).optional(),
 });
 
-/** One for each combination of the values that were listed, with those that differ. */
+/**
+ * One sweep for each combination of the listed option values; `factors` has the values that vary.
+ */
 const answersSchema = z.object({
   answers: z.array(sweepSchema.extend({ factors: factorsSchema })),
 });
 
-/** The document of `quorum --json`, a public format: only additions are allowed. */
+/** The output of `quorum --json`. This is a public format: only additions are allowed. */
 export const quorumSchema = z.union([sweepSchema, answersSchema]);
 
-/** The document of `--predict --json`, a public format: only additions are allowed. */
+/** The output of `--predict --json`. This is a public format: only additions are allowed. */
 export const predictionSchema = z.object({
   schemaVersion: z.literal(1),
   /** Name of a model or file, as given by the user. */
@@ -164,7 +183,7 @@ export const predictionSchema = z.object({
 export type QuorumRow = z.infer<typeof quorumRowSchema>;
 export type AdvisedQuorum = z.infer<typeof adviceSchema>;
 export type QuorumSweep = z.infer<typeof sweepSchema>;
-/** One sweep over R and W, or `answers` with one for each combination of the listed values. */
+/** One sweep over R and W, or `answers` with a sweep for each combination of the listed values. */
 export type QuorumDocument = z.infer<typeof quorumSchema>;
 /** Latency and staleness of every R and W, predicted from a model of the latencies (PBS). */
 export type QuorumPrediction = z.infer<typeof predictionSchema>;

@@ -1,14 +1,14 @@
-// The document of `repair --json`.
+// The output of `repair --json`.
 
 import { z } from "zod";
 
-/** A key is its text, or "0x" and hexadecimal digits if it is not UTF-8 or begins with "0x". */
+/** Keys are written as text, or as "0x" and hex digits if they are not UTF-8 or begin with "0x". */
 const keysSchema = z.array(z.string());
 
 export const repairSchema = z.object({
   schemaVersion: z.literal(1),
   dir: z.string(),
-  /** The new folder; absent when nothing could be read. */
+  /** The directory of the repaired copy; absent if nothing could be read. */
   out: z.string().optional(),
   saved: z.enum(["all", "part", "nothing"]),
   recordsSaved: z.int(),
@@ -20,21 +20,23 @@ export const repairSchema = z.object({
       offset: z.int(),
       bytes: z.int(),
       message: z.string(),
-      /** The number of lost keys that are known, of which `keys` has the first 32 MiB. */
+      /**
+       * The number of lost keys that could be identified. `keys` lists the first 32 MiB of them.
+       */
       keyCount: z.int(),
       keys: keysSchema,
-      /** Whether other keys may be lost whose names are gone as well. */
+      /** Whether further keys may have been lost that cannot be identified. */
       hasNameless: z.boolean(),
-      /** In a table, lost keys are between these, inclusive. */
+      /** For a damaged table, the inclusive range that contains the lost keys. */
       from: z.string().optional(),
       to: z.string().optional(),
     }),
   ),
-  /** Keys whose values may be older than the last, or that may have been deleted. */
+  /** Keys whose recovered value may be stale, or that may have been deleted. */
   older: z.array(z.object({ dir: z.string(), keyCount: z.int(), keys: keysSchema })),
   /**
-   * Where lost keys are not certain: of `count` other values, which are from before the loss, at
-   * most `atMost` may be older than the last.
+   * Damage for which the lost keys are unknown. Of the `count` recovered values that were written
+   * before the damaged data, at most `atMost` may be stale.
    */
   suspect: z.array(
     z.object({ file: z.string(), offset: z.int(), count: z.int(), atMost: z.int() }),

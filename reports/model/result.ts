@@ -33,7 +33,7 @@ const latencySchema = z.object({
   max: z.number(),
 });
 
-/** Figures of one kind of operation within a row. */
+/** The metrics of one kind of operation within a row. */
 const operationSchema = z.object({
   /** Name as in YCSB: READ, UPDATE, INSERT, SCAN, READ-MODIFY-WRITE, VERIFY, ... */
   operation: z.string(),
@@ -42,7 +42,7 @@ const operationSchema = z.object({
   returns: z.record(z.string(), z.int().nonnegative()),
   /** Time from send to completion; absent when latencies were not recorded. */
   service: latencySchema.optional(),
-  /** Time from the intended start to completion, as a user of the offered load saw it. */
+  /** Time from the intended start to completion, which includes any queueing delay. */
   response: latencySchema.optional(),
   serviceHistogram: z.string().optional(),
   responseHistogram: z.string().optional(),
@@ -53,15 +53,15 @@ const intervalSchema = z.object({
   /** Offset from the start of the row, in milliseconds. */
   startMs: z.number(),
   durationMs: z.number(),
-  /** Whether the interval is in the warm-up, which the row's figures exclude. */
+  /** Whether the interval is part of the warm-up, which the row's metrics exclude. */
   warmup: z.boolean(),
   operations: z.int().nonnegative(),
   errors: z.int().nonnegative(),
-  /** Latency over all that succeeded; absent when none did, or latencies were not recorded. */
+  /** The latency of successful operations; absent if there were none or it was not recorded. */
   latencyNs: latencySchema.optional(),
   /** Histograms of service times by operation. */
   serviceHistograms: z.record(z.string(), z.string()).optional(),
-  /** The `max` of each of them, so that interval logs can be written without decoding them. */
+  /** The `max` of each histogram, so that interval logs can be written without decoding them. */
   serviceMaxNs: z.record(z.string(), z.number()).optional(),
   /** Histograms of response times by operation; present in open loop only. */
   responseHistograms: z.record(z.string(), z.string()).optional(),
@@ -70,35 +70,36 @@ const intervalSchema = z.object({
 
 /** An event inside the engine while a row ran, or several short ones merged. */
 const eventSchema = z.object({
-  /** flush, compaction, merge, snapshot or stall; engines of users may report others. */
+  /** flush, compaction, merge, snapshot or stall; third-party engines may report other kinds. */
   kind: z.string(),
   /** Offset from the start of the row, in milliseconds; negative if it began before the row. */
   startMs: z.number(),
-  /** Offset of the end (of merged events, the last); absent if the event outlasted the row. */
+  /** The offset at which the (last merged) event ended; absent if the event outlasted the row. */
   endMs: z.number().optional(),
   /** Number of merged events; the default is 1. */
   count: z.int().positive().optional(),
   /** Milliseconds spent within merged events; the default is endMs - startMs. */
   busyMs: z.number().nonnegative().optional(),
-  /** What the event worked on, as text for people. */
+  /** A human-readable description of what the event worked on. */
   detail: z.string().optional(),
   /** Bytes read and written by the event. */
   bytes: z.number().nonnegative().optional(),
 });
 
-/** Figures that the engine reported about itself while a row ran. */
+/** A sample of the statistics that the engine reported during a run. */
 const sampleSchema = z.object({
   /** Offset from the start of the row, in milliseconds. */
   atMs: z.number().nonnegative(),
   /**
-   * Figures of EngineStats by name, counted since the engine was opened. Parts are summed up, and
-   * those of `bytesWritten` have figures of their own: `bytesWritten.compaction`. Since the end of
-   * the warm-up also what the process has cost: `cpuNs`, `deviceBytesRead`, `deviceBytesWritten`.
+   * The EngineStats values by name, cumulative since the engine was opened. A statistic with
+   * several components is summed; the components of `bytesWritten` are also listed, as in
+   * `bytesWritten.compaction`. Samples also include the process's resource usage since the end of
+   * the warm-up: `cpuNs`, `deviceBytesRead` and `deviceBytesWritten`.
    */
   stats: z.record(z.string(), z.number()),
 });
 
-/** Service times of one operation in the buckets of db_bench; empty buckets are left out. */
+/** The service times of one operation in db_bench's buckets; empty buckets are omitted. */
 const bucketsSchema = z.object({
   operation: z.string(),
   /** Buckets in ascending order; they exclude `fromNs`, unless that is 0, and include `toNs`. */
@@ -112,21 +113,22 @@ const bucketsSchema = z.object({
 });
 
 /**
- * What the measured part cost: the process of store and harness or, of a cluster of processes, its
- * nodes together. Figures that the system does not tell are absent.
+ * The resource usage of the measured phase. It covers the process that runs the store and the
+ * harness or, for a multi-process cluster, all nodes together. Values that the operating system
+ * does not report are absent.
  */
 export const costsSchema = z.object({
-  /** Processor time of the process with all its threads, user and system, in nanoseconds. */
+  /** User and system CPU time of all threads of the process, in nanoseconds. */
   cpuNs: z.number().nonnegative(),
-  /** Largest anonymous memory seen, and largest memory shared with files or other processes. */
+  /** Peak anonymous memory, and peak memory shared with files or other processes. */
   peakAnonymousBytes: z.number().nonnegative().optional(),
   peakSharedBytes: z.number().nonnegative().optional(),
-  /** Bytes read from and written to the device; those of the page cache are not among them. */
+  /** Bytes read from and written to the device, excluding I/O served by the page cache. */
   deviceBytesRead: z.number().nonnegative().optional(),
   deviceBytesWritten: z.number().nonnegative().optional(),
-  /** Where the device figures are from: /proc/self/io. */
+  /** The source of the device counters: /proc/self/io. */
   deviceSource: z.string().optional(),
-  /** Bytes of keys and values that users wrote meanwhile, if the engine counts them. */
+  /** Bytes of keys and values written during the measured phase, if the engine counts them. */
   userBytesWritten: z.number().nonnegative().optional(),
 });
 
@@ -134,14 +136,14 @@ const loopSchema = z.discriminatedUnion("kind", [
   z.object({
     kind: z.literal("closed"),
     clients: z.int().positive(),
-    /** Pause of each client before its next operation; absent for none. */
+    /** How long each client pauses before its next operation; absent if clients do not pause. */
     thinkMs: z.number().positive().optional(),
   }),
   z.object({
     kind: z.literal("open"),
     arrivals: z.enum(["constant", "poisson"]),
     ratePerSec: z.number().positive(),
-    /** Change of the rate from the start of the row on; absent for a constant rate. */
+    /** How the rate changes, beginning at the start of the row; absent for a constant rate. */
     change: z
       .object({
         toPerSec: z.number().positive(),
@@ -151,26 +153,26 @@ const loopSchema = z.discriminatedUnion("kind", [
       })
       .optional(),
     clients: z.int().positive(),
-    /** Delay of the load generator itself, without waits for a free client. */
+    /** How late the load generator itself was, excluding waits for a free client. */
     latenessNs: latencySchema.optional(),
-    /** Whether the generator was the bottleneck, so that the figures are not the store's. */
+    /** Whether the generator was the bottleneck, so that the metrics do not describe the store. */
     invalid: z.boolean(),
     invalidReason: z.string().optional(),
   }),
 ]);
 
 /**
- * What a cost model expects of an LSM tree that keeps up with its compactions, by the sizes of its
- * levels.
+ * The predictions of a cost model, based on level sizes, for an LSM tree that keeps up with its
+ * compactions.
  */
 const modelSchema = z.object({
-  /** Bytes written to tables for each byte that memtables were flushed to. */
+  /** Bytes written to tables per byte flushed from memtables. */
   tableWriteAmplification: z.number().optional(),
-  /** Mean size on disk over that of the newest values. */
+  /** The mean size on disk divided by the size of the live data. */
   spaceAmplification: z.number().optional(),
-  /** Share of the tables without the key, 0 to 1, in which a get looks for it all the same. */
+  /** The fraction of tables without the key that a get still reads (false positives), 0 to 1. */
   falseReads: z.number().optional(),
-  /** Why it expects nothing. */
+  /** Why the model makes no prediction. */
   doesNotApply: z.string().optional(),
 });
 
@@ -182,11 +184,11 @@ const faultSchema = z.object({
   atMs: z.number(),
   /** Duration in milliseconds; absent when the fault lasted to the end of the run. */
   forMs: z.number().optional(),
-  /** Names of nodes or data centres; of a `command` its words as one text, without passwords. */
+  /** The affected nodes or data centres. For `command`, the command line without passwords. */
   of: z.array(z.string()),
 });
 
-/** Figures of one run of one benchmark on one engine. */
+/** The measurements of one run of one benchmark on one engine. */
 const rowSchema = z.object({
   engine: z.string(),
   engineVersion: z.string(),
@@ -198,40 +200,45 @@ const rowSchema = z.object({
   run: z.int().positive(),
   /**
    * When the run ended: ISO 8601, UTC. Absent in virtual time, whose rows depend only on the seed,
-   * for a run that gave no values, and in rows of earlier releases.
+   * for a run that produced no values, and in rows from earlier releases.
    */
   measuredAt: z.string().optional(),
   /** A hash of the machine and the code in `environment`; present together with `measuredAt`. */
   measuredOn: z.string().optional(),
   durability: z.enum(["memory", "os", "group", "sync"]),
-  /** How this store's durability differs from what the level means for others. */
+  /** How this store's durability differs from the usual meaning of the level. */
   durabilityNote: z.string().optional(),
   records: z.int().nonnegative(),
-  /** Measured operations, whatever became of them; the warm-up is excluded. */
+  /** The number of measured operations, successful or not; the warm-up is excluded. */
   operations: z.int().nonnegative(),
   /**
-   * Those that succeeded, which rates and latencies are of. Absent in older rows, whose rates and
-   * latencies are of all operations, failed ones too.
+   * The number of successful operations, on which throughput and latencies are based. Absent in
+   * older rows, whose throughput and latencies include failed operations.
    */
   succeeded: z.int().nonnegative().optional(),
   concurrency: z.int().positive(),
   valueBytes: z.int().nonnegative(),
-  /** Further settings of workload and load, by their names in experiment files. */
+  /** Further workload and load settings, keyed by their names in experiment files. */
   conditions: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).optional(),
-  /** Whether writes waited until no compaction was due; absent if they did not. */
+  /** Whether writes waited until no compaction was pending; absent if they did not. */
   waitForCompactions: z.literal(true).optional(),
   /** For `lsm` with `waitForCompactions`. */
   model: modelSchema.optional(),
-  /** Bytes of keys and values in the store, if they were loaded for the run and stayed as many. */
+  /**
+   * Bytes of keys and values in the store, if it was loaded for the run and the size stayed
+   * constant.
+   */
   dataBytes: z.number().positive().optional(),
-  /** Without a meaning for a cluster that ran already (`remote`); reports leave it out there. */
+  /**
+   * The cache size. It does not apply to an existing cluster (`remote`), so reports omit it there.
+   */
   cacheBytes: z.int().nonnegative(),
   /**
-   * Limit for the memory of each process of the store, with the page cache of its files; absent
-   * without one.
+   * The memory limit of each store process, including the page cache for its files; absent if there
+   * is no limit.
    */
   memoryBytes: z.int().positive().optional(),
-  /** Engine settings of an experiment, by the engine's names. */
+  /** The engine settings of an experiment, keyed by the engine's own setting names. */
   engineSettings: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).optional(),
   /** Configuration of the cluster; absent for a single engine. */
   cluster: clusterSchema.optional(),
@@ -240,79 +247,87 @@ const rowSchema = z.object({
    * process.
    */
   target: z.string().optional(),
-  /** Values that an experiment varies, by name; repeats have the same. */
+  /**
+   * The settings that an experiment varies, by name. All repeats of a run have the same factors.
+   */
   factors: factorsSchema.optional(),
-  /** What was computed instead of measured, by name. All other figures of such a row are 0. */
+  /**
+   * Values that were computed rather than measured, by name. All other metrics of such a row are 0.
+   */
   figures: z.record(z.string(), z.number()).optional(),
-  /** What an experiment sets of the workload, by YCSB's names. */
+  /** The workload properties that an experiment sets, keyed by their YCSB names. */
   properties: z.record(z.string(), z.string()).optional(),
   faults: z.array(faultSchema).optional(),
   staleness: stalenessSchema.optional(),
   /**
-   * Share of the time in which the store answered, 0 to 1: in closed loop of the time of all
-   * clients, in open loop of the operations, which come at a given rate.
+   * The fraction of time during which the store responded, from 0 to 1. In closed loop it is a
+   * fraction of the total client time; in open loop, where operations arrive at a given rate, it is
+   * a fraction of the operations.
    */
   availability: z.number().optional(),
-  /** Error that ended the run, which is kept but excluded from comparisons. */
+  /** The error that ended the run. A failed run is kept, but excluded from comparisons. */
   failure: z.string().optional(),
-  /** Whether the elapsed time disagrees with an independent clock; `failure` then says how. */
+  /** Set if the elapsed time disagrees with an independent clock; `failure` has the details. */
   invalid: z.literal(true).optional(),
-  /** Why the figures say nothing beside those of the other stores; absent if they do. */
+  /** Why the metrics cannot be compared with those of other stores; absent if they can. */
   incomparable: z.string().optional(),
   loop: loopSchema,
-  /** Wall time of the measured part, in nanoseconds; the warm-up is excluded. */
+  /** The wall-clock time of the measured phase, in nanoseconds; the warm-up is excluded. */
   elapsedNs: z.number(),
-  /** Operations per second that succeeded; the warm-up is excluded. */
+  /** Successful operations per second; the warm-up is excluded. */
   opsPerSec: z.number(),
   /**
-   * After writes: the time until everything was synced and compacted, and the rate with that time.
-   * Absent if nothing was written, for clusters, and for stores that do not tell.
+   * The time after the run until all writes were synced and compacted, and the throughput with that
+   * time included. Absent if nothing was written, for clusters, and for stores that do not report
+   * it.
    */
   settled: z.object({ ms: z.number().nonnegative(), opsPerSec: z.number() }).optional(),
-  /** Time that the engine took to open its folder after `kill -9`; only `choose` measures it. */
+  /**
+   * The time that the engine took to reopen its store after `kill -9`; only `choose` measures it.
+   */
   reopenMs: z.number().nonnegative().optional(),
-  /** Bytes that the engine had yet to compact before or after, and did not get on with. */
+  /** The compaction backlog that the engine left unprocessed before or after the run. */
   compactionLeftBytes: z.number().positive().optional(),
   /**
-   * Whether the figures had levelled off; `unsteady` names those that had not. Absent for short
-   * runs, and where faults or a changing load leave nothing level.
+   * Whether the metrics had stabilised; `unsteady` names those that had not. Absent for short runs,
+   * and if faults or a changing load rule out a steady state.
    */
   steady: z.boolean().optional(),
   unsteady: z.array(z.string()).optional(),
-  /** Latency over all that succeeded; absent with `--latency off`, and when none did. */
+  /** The latency of successful operations; absent with `--latency off`, or if there were none. */
   latencyNs: latencySchema.optional(),
-  /** The histogram that `latencyNs` is from, if operations failed. */
+  /** The histogram behind `latencyNs`; present if some operations failed. */
   latencyHistogram: z.string().optional(),
-  /** Operations that failed, or read a wrong value. A record that is not there is no error. */
+  /** Operations that failed or read a wrong value. A missing record does not count as an error. */
   errors: z.int().nonnegative(),
   /** Messages of the first few errors. */
   errorSamples: z.array(z.string()).optional(),
   warmup: z.object({ operations: z.int().nonnegative(), ms: z.number() }),
   /** Number of threads or processes that sent the load; the default is one. */
   cores: z.int().positive().optional(),
-  /** What each of several generators did. */
+  /** Statistics for each load generator, if there were several. */
   generators: z
     .array(
       z.object({
         /** Address of an agent on another machine. */
         agent: z.string().optional(),
         opsPerSec: z.number(),
-        /** Part of the time in which it had work, 0 to 1. */
+        /** The fraction of the time that the generator was busy, from 0 to 1. */
         busy: z.number(),
-        /** Whether it limited the figure, and not the store. */
+        /** Whether the generator, rather than the store, limited the throughput. */
         isBottleneck: z.boolean(),
       }),
     )
     .optional(),
-  /** Addresses of agents that were lost on the way, and are in no figure but `cores`. */
+  /** The addresses of agents that were lost during the run. Only `cores` still counts them. */
   lostAgents: z.array(z.string()).optional(),
-  /** Whether it began with none of the store's files in memory, as far as `notes` say. */
+  /** Whether the run began with none of the store's files cached; `notes` has the details. */
   cold: z.boolean().optional(),
-  /** Whether the run was interrupted, or lost an agent; the figures cover the part that ran. */
+  /** Whether the run was interrupted or lost an agent; the metrics cover the part that ran. */
   partial: z.boolean(),
   /** Requested number of operations, if a time limit ended the run before that. */
   cutShortOf: z.int().positive().optional(),
-  /** Remarks on how the store answers, as that updating a field reads, merges and writes. */
+  /** Notes on the store's behaviour, for example that updating a field is a read-modify-write. */
   notes: z.array(z.string()),
   perOperation: z.array(operationSchema),
   intervals: z.array(intervalSchema),
@@ -320,17 +335,17 @@ const rowSchema = z.object({
   latencyBuckets: z.array(bucketsSchema).optional(),
   /** Events in the order of their start; absent when the engine reported none. */
   events: z.array(eventSchema).optional(),
-  /** Number of events that were dropped for lack of space, or because their begin is unknown. */
+  /** The number of events dropped for lack of space, or because their start time is unknown. */
   eventsDropped: z.int().positive().optional(),
   /** Samples at the start and the end of the row, and about once a second in between. */
   samples: z.array(sampleSchema).optional(),
   /** Total time spent on taking samples, in milliseconds. */
   samplingMs: z.number().nonnegative().optional(),
-  /** Absent in virtual time, for a cluster that ran already, and if nodes came or went. */
+  /** Absent in virtual time, for an existing cluster, and if nodes were started or stopped. */
   costs: costsSchema.optional(),
-  /** Whether most writes to the log went through a mapping; absent if the store does not say. */
+  /** Whether most log writes used a memory mapping; absent if the store does not report it. */
   logMapped: z.boolean().optional(),
-  /** The engine's own figures at the end of the run (EngineStats), unchanged. */
+  /** The engine's own statistics (EngineStats) at the end of the run, unchanged. */
   stats: z.record(z.string(), z.unknown()),
 });
 
@@ -341,7 +356,7 @@ export const environmentSchema = z.object({
   platform: z.string(),
   kernel: z.string(),
   governor: z.string().optional(),
-  /** When the kernel gives transparent huge pages: always, madvise or never. */
+  /** The kernel's transparent huge page mode: always, madvise or never. */
   hugePages: z.string().optional(),
   fileSystem: z.string().optional(),
   node: z.string(),
@@ -351,34 +366,36 @@ export const environmentSchema = z.object({
   /** When that commit was made: ISO 8601, UTC. */
   gitCommittedAt: z.string().optional(),
   gitDirty: z.boolean().optional(),
-  /** The SHA-256 of each file that differs from the commit; "" for one that is gone. */
+  /** The SHA-256 of each file that differs from the commit; "" for a deleted file. */
   gitChanges: z.record(z.string(), z.string()).optional(),
   /** Cost of one reading of the clock, and the smallest step observed, in nanoseconds. */
   clockCostNs: z.number(),
   clockStepNs: z.number(),
   loadAverage: z.number(),
-  /** Reasons to doubt figures from this machine, shown in the report. */
+  /** Warnings about the reliability of measurements on this machine, shown in the report. */
   warnings: z.array(z.string()),
 });
 
-/** Which quorum or which settings to take, in sentences. */
+/** The recommended quorum or engine settings, as prose. */
 export const answerSchema = z.object({
   text: z.string(),
-  /** What the quorum costs, promises and survives; how to use the settings. */
+  /** Details: the quorum's cost, guarantees and fault tolerance, or how to apply the settings. */
   about: z.array(z.string()),
-  /** Why others will not do, a line each. */
+  /** Why each alternative was rejected, one per line. */
   others: z.array(z.string()),
-  /** Of settings, the workloads that prove their leader better than the defaults. */
+  /** For settings: the workloads in which the best candidate conclusively beat the defaults. */
   proved: z.array(z.string()).optional(),
 });
 
-/** A file of the user, as an engine of theirs. */
+/** A user-supplied source file, such as a custom engine. */
 const moduleSchema = z.object({
   path: z.string(),
   sha256: z.string(),
-  /** The paths of all files that it imports, also indirectly; each is a module of the result. */
+  /**
+   * The paths of all its direct and indirect imports, each of which is also listed in `modules`.
+   */
   imports: z.array(z.string()).optional(),
-  /** Its text, if the result was made to carry it. */
+  /** The source code, if the user chose to embed it in the result. */
   code: z.string().optional(),
 });
 
@@ -398,7 +415,7 @@ export const resultSchema = z.object({
   /** ISO 8601, UTC. */
   startedAt: z.string(),
   finishedAt: z.string(),
-  /** Of an experiment, oldest first. Rows that an earlier release measured belong to none. */
+  /** An experiment's sessions, oldest first. Rows measured by earlier releases have no session. */
   sessions: z.array(sessionSchema).optional(),
   /** Whether any run was interrupted. */
   partial: z.boolean(),
@@ -406,11 +423,11 @@ export const resultSchema = z.object({
   command: z.array(z.string()),
   seed: z.number(),
   environment: environmentSchema,
-  /** The experiment or the command as a file with every default, which `run` takes. */
+  /** The experiment or command as an experiment file for `run`, with all defaults filled in. */
   experiment: z.record(z.string(), z.unknown()).optional(),
   /**
-   * By engine, the settings that it has where none are given, as far as they are the same with each
-   * of these caches.
+   * The default settings of each engine. Only the defaults that are the same for all cache sizes in
+   * `cacheBytes` are listed.
    */
   engineDefaults: z
     .record(
@@ -421,22 +438,22 @@ export const resultSchema = z.object({
       }),
     )
     .optional(),
-  /** Code of the user that took part. */
+  /** The user-supplied code that the runs used. */
   modules: z.array(moduleSchema).optional(),
   /** All settings by name, including defaults. */
   config: z.record(z.string(), z.unknown()),
-  /** Requested engines without rows, with the reason. */
+  /** Engines that were requested but produced no rows, with the reason. */
   skipped: z.array(z.object({ engine: z.string(), reason: z.string() })),
   rows: z.array(rowSchema),
-  /** The answer for each workload, by its name; absent where engines were not compared so. */
+  /** The engine recommendation for each workload, by name; absent if none was made. */
   choices: z.record(z.string(), choiceSchema).optional(),
-  /** What the experiment claims, judged by the rows; absent where it claims nothing. */
+  /** The experiment's claims, evaluated against the rows; absent if it makes no claims. */
   claims: z.array(claimSchema).optional(),
-  /** The answer to what was asked of quorums or settings; absent where nothing was. */
+  /** The recommended quorum or settings; absent if no recommendation was requested. */
   answer: answerSchema.optional(),
-  /** The address (published.ts) of the result that `run` has repeated with this one. */
+  /** The site address (see published.ts) of the original result, if this is a reproduction. */
   repeats: z.string().optional(),
-  /** How its pairs of entries compare with those of that result; absent in older repeats. */
+  /** How this reproduction compares with the original; absent in older reproductions. */
   agreement: agreementSchema.optional(),
 });
 
@@ -475,10 +492,10 @@ export function checkDocument<T>(value: unknown, schema: z.ZodType<T>, source: s
     const field = fieldPath(issue?.path ?? []);
     const others = checked.error.issues.length - 1;
     const more = others > 0 ? ` (and ${others} more)` : "";
-    const message = oneLine(issue?.message ?? "not a result");
+    const message = oneLine(issue?.message ?? "not a valid result");
     throw new ReportError("REPORT_SCHEMA", `${source}: ${field}: ${message}${more}`, field);
   }
-  // The schemas transform nothing, so the original value has the checked type and its additions.
+  // The schemas do not transform values, so return the original, which keeps any unknown fields.
   return value as T;
 }
 
@@ -486,7 +503,7 @@ export function checkDocument<T>(value: unknown, schema: z.ZodType<T>, source: s
 export function resultJsonSchema(): Record<string, unknown> {
   // Only the input side of the schema allows additional fields.
   const schema = z.toJSONSchema(resultSchema, { io: "input" });
-  return { title: "A result of ringbench", ...schema };
+  return { title: "A ringbench result", ...schema };
 }
 
 function fieldPath(path: readonly PropertyKey[]): string {

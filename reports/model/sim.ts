@@ -1,4 +1,4 @@
-// The document of `sim --json`, and the lines of `sim --ledger`.
+// The output of `sim --json`, and the lines of `sim --ledger`.
 
 import { z } from "zod";
 
@@ -7,7 +7,7 @@ const violationSchema = z.object({
   seed: z.int(),
   /** Line numbers refer to the history that --histories writes. */
   message: z.string(),
-  /** Command that repeats the whole run of the seed. */
+  /** The command that replays the seed's entire run. */
   replay: z.string(),
   /** History of the run, one event per line; only when a part of a plan was requested. */
   history: z.array(z.string()).optional(),
@@ -21,7 +21,7 @@ const violationSchema = z.object({
       replay: z.string(),
       /** Remaining faults, one per line. */
       schedule: z.array(z.string()),
-      /** Whether --shrink ended the search, so that an even smaller plan may fail. */
+      /** Whether the --shrink limit stopped the search, so an even smaller plan may also fail. */
       stopped: z.boolean(),
       /** Violation in the smaller run; line numbers refer to its own history. */
       message: z.string(),
@@ -47,7 +47,7 @@ export const simSchema = z.object({
   seeds: z.int(),
   /** Virtual minutes with faults per seed. */
   minutes: z.number(),
-  /** Name of the planted bug; absent for none. */
+  /** The name of the deliberately injected bug, if any. */
   planted: z.string().optional(),
   /** Digest over all events of all seeds, 16 hexadecimal digits. */
   digest: z.string(),
@@ -58,37 +58,37 @@ export const simSchema = z.object({
   faultsByKind: z.record(z.string(), z.int()),
   /** Limits within which the guarantees hold, such as the largest number of faults in a plan. */
   envelope: z.record(z.string(), z.union([z.string(), z.number()])),
-  /** Largest use of these limits by the plan of a seed, by the same names. */
+  /** For each limit in `envelope`, the highest value that any seed's plan reached. */
   used: z.record(z.string(), z.int()),
   violations: z.array(violationSchema),
   /** Seeds in which no read succeeded during the faults, so that they test no read guarantee. */
   seedsWithoutReads: z.array(z.int()),
-  /** Includes the scenario's own figures under other names. */
+  /** Statistics of the simulation. A scenario may add its own under other names. */
   figures: z
     .object({
-      /** Number of judged operations by checker. */
+      /** The number of operations that each checker checked. */
       checked: z.record(z.string(), z.int()),
       /** How often each marked code path was taken. */
       marks: z.record(z.string(), z.int()),
       /**
-       * Per session guarantee, the operations that could have violated it and those that did, in
-       * seeds that do not claim it; where it is claimed, these are violations. Absent when not
-       * counted.
+       * For each session guarantee, the number of operations that could have violated it and the
+       * number that did, in seeds whose configuration does not promise it. Where it is promised, a
+       * breach is listed in `violations` instead. Absent if not counted.
        */
       guarantees: z.record(z.string(), guaranteeSchema).optional(),
       /**
-       * Acknowledged writes that are gone although no later write had seen them. This is no
-       * violation with last write wins. Absent when not counted.
+       * Acknowledged writes that were lost although no later write had observed them. This is not a
+       * violation under last-write-wins. Absent if not counted.
        */
       lostUpdates: z.int().optional(),
       /** Events per second of `runSeconds`. */
       eventsPerSec: z.number(),
       realSeconds: z.number(),
-      /** Part of `realSeconds` for seeds and their judges, without the search for smaller plans. */
+      /** The part of `realSeconds` spent running and checking seeds, excluding shrinking. */
       runSeconds: z.number(),
     })
     .catchall(figureSchema),
-  /** Whether seeds are missing because of an interrupt. */
+  /** Whether the command was interrupted before it had run all seeds. */
   partial: z.boolean(),
 });
 

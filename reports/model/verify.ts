@@ -1,4 +1,4 @@
-// The document of `verify --json`.
+// The output of `verify --json`.
 
 import { z } from "zod";
 
@@ -13,7 +13,7 @@ export const verifySchema = z.object({
   bytesChecked: z.int(),
   /** Absent for a damaged store, which is not scanned. */
   liveRecords: z.int().optional(),
-  /** Stores of a cluster; the other figures are their sums. */
+  /** The stores of a cluster. The counts above are sums over these stores. */
   stores: z
     .array(
       z.object({
@@ -30,10 +30,11 @@ export const verifySchema = z.object({
       /** Offset in bytes. */
       offset: z.int(),
       message: z.string(),
+      /** Advice on how to fix the problem. */
       cure: z.string(),
     }),
   ),
-  /** Observations that are not damage: a torn tail, files that nothing refers to. */
+  /** Observations that are not damage, such as a torn log tail or unreferenced files. */
   notes: z.array(z.object({ file: z.string(), message: z.string() })),
 });
 

@@ -1,4 +1,4 @@
-// The documents of `report` and `charts`: the paths of the files that they wrote.
+// The JSON output of `report` and `charts`: the paths of the files that they wrote.
 
 import { z } from "zod";
 
@@ -21,7 +21,7 @@ const allPathsSchema = pagePathsSchema.extend({
 export const reportPathsSchema = z.union([allPathsSchema, pagePathsSchema]);
 export const chartPathsSchema = z.object({ files: pathsSchema });
 
-/** Each path begins with the given folder. */
+/** Each path begins with the output directory. */
 export type ReportPaths = z.infer<typeof allPathsSchema>;
 export type ReportDocument = z.infer<typeof reportPathsSchema>;
 export type ChartPaths = z.infer<typeof chartPathsSchema>;

@@ -1,10 +1,11 @@
-// The pairs of entries of a repeated result, with their ratios in the original and now.
+// Renders the section that compares a reproduction with the original result: each pair of entries
+// with its ratio in both.
 
 import { describeAgreement, formatPairCells, PAIR_HEAD } from "../analysis/agreement.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
 
-/** Returns undefined unless the result repeats another. */
+/** Returns undefined unless the result is a reproduction of another. */
 export function renderAgreement({ agreement }: Result): Markup | undefined {
   if (agreement === undefined) return undefined;
   const [conclusion, ...notes] = describeAgreement(agreement);

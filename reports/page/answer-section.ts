@@ -1,11 +1,12 @@
-// The top of the page: the answer in a sentence or two, and one table that fits a screen.
+// Renders the top of the page: the conclusion in a sentence or two, and one table that fits on a
+// screen.
 //
-//  1. Of several workloads the table has a row for each engine and a column for each workload. Of
-//     one workload a chart has the figure that decides, beside a table of those that were asked
-//     for. The other figures follow below.
-//  2. What was asked of quorums has its own answer, which the result contains.
-//  3. The marks (best, led, as fast, undecided) are words, so nothing depends on colour. They come
-//     from the choice where there is one, else from the verdict over the runs.
+//  1. With several workloads, the table has a row per engine and a column per workload. With one
+//     workload, a chart shows the ranking metric next to a table of the metrics that the user set
+//     requirements for. The other metrics follow below.
+//  2. A quorum result already contains its own recommendation, which is shown instead.
+//  3. The marks (best, led, as fast, undecided) are text, so nothing depends on colour. They come
+//     from the result's stored choice if it has one, and otherwise from the verdict over the runs.
 
 import { type ChoiceFigure, figuresIn, isInQuestion } from "../analysis/choice-metrics.ts";
 import { costFigures } from "../analysis/costs.ts";
@@ -53,51 +54,55 @@ const MARKS = {
   led: "the fastest in these runs, but its lead is inconclusive",
   "as fast": "equivalent to the fastest (within 5 %)",
   undecided: "inconclusive: more runs are needed to decide whether it is the fastest",
-  "ruled out": "does not keep a limit that was set",
+  "ruled out": "does not meet a requirement",
 } as const;
 
 type Mark = keyof typeof MARKS;
 
-/** An engine in one workload. */
+/** The result of one engine in one workload. */
 interface Place {
   readonly engine: string;
   readonly mark?: Mark | undefined;
   readonly isHarness?: boolean;
-  /** The figure that ranks it; absent when it has none. */
+  /** The value of the ranking metric; absent if it was not measured. */
   readonly value?: number | undefined;
+  /** All metrics of the engine. */
   readonly figures: ChoiceRow;
-  /** Its runs, and why they are not ranked. A stored choice has marks of its own instead. */
+  /**
+   * The engine's runs, and why they are not ranked. Absent for a stored choice, which has its own
+   * marks.
+   */
   readonly group?: Group;
   readonly problem?: ChartProblem | undefined;
 }
 
 interface Workload {
   readonly title: string;
-  /** What was measured of it; absent when every engine failed. */
+  /** The measurements of the workload; absent if every engine failed. */
   readonly set: ComparisonSet | undefined;
   readonly places: readonly Place[];
 }
 
-/** What the top says, for a result with choices or without. */
+/** The content of the top section, whether or not the result has stored choices. */
 interface Answer {
   readonly text: string;
-  /** Stand under it. */
+  /** Paragraphs shown below `text`. */
   readonly notes: readonly string[];
   readonly reasons: readonly string[];
   readonly workloads: readonly Workload[];
 }
 
-/** The choice for the workload of a set; absent where engines were not compared so. */
+/** Returns the stored engine recommendation for a set's workload, if there is one. */
 export function choiceOf(result: Result, { benchmark }: ComparisonSet): Choice | undefined {
   const choices = result.choices ?? {};
   return Object.hasOwn(choices, benchmark) ? choices[benchmark] : undefined;
 }
 
-/** What a page about clusters has at its top. */
+/** The content that a page about clusters substitutes in the top section. */
 interface ClusterAnswer {
-  /** Takes the place of the verdict; undefined to keep it. */
+  /** Replaces the verdict; undefined keeps it. */
   readonly text: string | undefined;
-  /** Takes the place of the table and its legend. */
+  /** Replaces the table and its legend. */
   readonly table: Markup;
 }
 
@@ -120,7 +125,7 @@ ${alone && otherFigures(alone, subjects)}</div>`;
   return { markup, charts: bars === undefined ? [] : [bars] };
 }
 
-/** Keeps each flag on one line, as a browser may break a line after a hyphen. */
+/** Keeps each flag on one line, because a browser may break a line after a hyphen. */
 function unbroken(text: string): (Markup | string)[] {
   const parts = text.split(/(--[\w-]+)/);
   return parts.map((part, i) => (i % 2 === 1 ? html`<span class="flag">${part}</span>` : part));
@@ -139,7 +144,7 @@ function answerOf(
     return { title, set: found?.set, places: placesOfChoice(choice) };
   });
   if (told !== undefined) {
-    // Of profiles only the proof decides which is the best.
+    // Drop the marks: for settings profiles, only the confirmation stage determines the best one.
     const workloads = chosen.map(({ places, ...others }) => {
       return { ...others, places: places.map(({ mark: _, ...place }) => place) };
     });
@@ -178,7 +183,7 @@ function placesOfChoice(choice: Choice): Place[] {
   return [...places, { engine, isHarness: true, value, figures: harness }];
 }
 
-/** Sets that share a store with another one; the first set where none does. */
+/** Returns the sets that share a store with another set, or the first set if none do. */
 function comparable(verdicts: readonly SetVerdict[]): readonly SetVerdict[] {
   const stores = ({ set }: SetVerdict) => set.groups.map(({ subject }) => subject);
   const shared = verdicts.filter((verdict) =>
@@ -190,7 +195,7 @@ function comparable(verdicts: readonly SetVerdict[]): readonly SetVerdict[] {
   return shared.length > 0 ? shared : verdicts.slice(0, 1);
 }
 
-/** Marks the groups of the first place that no other group is ahead of. */
+/** Returns the mark of a group that is in first place and unbeaten, otherwise undefined. */
 function markGroup(verdict: SetVerdict, group: Group): Mark | undefined {
   const contenders = listContenders(verdict);
   if (!contenders.includes(group)) return undefined;
@@ -215,7 +220,7 @@ function workloadOfVerdict(verdict: SetVerdict): Workload {
   return { title: set.title, set, places };
 }
 
-/** The figures of a choice, as far as the rows of a group have them. */
+/** Builds a choice row from the medians of a group's rows, omitting unavailable metrics. */
 function figuresOf({ subject, rows }: Group): ChoiceRow {
   const median = (read: (row: Row) => number | undefined) => spread(rows.map(read))?.median;
   const figures = {
@@ -236,7 +241,7 @@ function figuresOf({ subject, rows }: Group): ChoiceRow {
 
 // Several workloads
 
-/** With more workloads than this, each has a row and not a column, so that the table fits. */
+/** With more workloads than this, the table is transposed so that it fits. */
 const COLUMNS_MAX = 8;
 
 function workloadTable(workloads: readonly Workload[], subjects: readonly Subject[]): Markup {
@@ -264,7 +269,7 @@ function workloadTable(workloads: readonly Workload[], subjects: readonly Subjec
 <tbody>${rows}</tbody></table></div>`;
 }
 
-/** In the order of the page, the harness last. */
+/** Lists the engines in the order of the page, with the harness last. */
 function enginesOf(workloads: readonly Workload[], subjects: readonly Subject[]): string[] {
   const all = workloads.flatMap(({ places }) => places.map(({ engine }) => engine));
   const place = (engine: string) => {
@@ -281,7 +286,7 @@ function rateCell({ set, places }: Workload, engine: string, subjects: readonly 
   if (found?.value === undefined) return html`<td>${ABSENT}</td>`;
   const text = set?.open ? formatNanoseconds(found.value) : formatRate(found.value);
   const subject = subjectOf(engine, subjects);
-  // The bars compare stores, so the harness gets none beside them.
+  // The bars compare stores, so the harness has no bar and does not affect their scale.
   const stores = places.filter(({ isHarness, problem }) => !isHarness && problem === undefined);
   const share = found.value / Math.max(...stores.map(({ value = 0 }) => value));
   const percent = Number.isFinite(share) ? Math.max(1, Math.round(100 * share)) : 1;
@@ -294,7 +299,7 @@ function rateCell({ set, places }: Workload, engine: string, subjects: readonly 
   return html`<td>${markOf(found)}${text}${note ?? bar}</td>`;
 }
 
-/** Operations by kind, as people call them. */
+/** The display name of each kind of operation. */
 const KINDS: readonly (readonly [operation: string, text: string])[] = [
   ["READ", "reads"],
   ["UPDATE", "updates"],
@@ -304,7 +309,7 @@ const KINDS: readonly (readonly [operation: string, text: string])[] = [
   ["READ-MODIFY-WRITE", "read-modify-writes"],
 ];
 
-/** `95 % reads, 5 % updates`, as they were run; empty for other operations. */
+/** Describes the measured mix, such as `95 % reads, 5 % updates`. Other operations are ignored. */
 export function mixText({ groups }: ComparisonSet): string {
   const rows = groups.flatMap((group) => group.rows);
   const counts = new Map<string, number>();
@@ -330,7 +335,7 @@ export function mixText({ groups }: ComparisonSet): string {
 
 // One workload
 
-/** The figure that decides, with the range of the runs; absent if no store has it. */
+/** Charts the ranking metric with its range over the runs; undefined if no store has a value. */
 function barsOf({ set, places }: Workload, subjects: readonly Subject[]): BarChart | undefined {
   const stores = places.filter(({ isHarness }) => isHarness !== true);
   const figures = stores.map(({ figures }) => figures);
@@ -353,7 +358,7 @@ function barsOf({ set, places }: Workload, subjects: readonly Subject[]): BarCha
     bars,
     title: isOpen ? "Response time, p99" : rate.title,
     y: isOpen ? "nanoseconds" : "rate",
-    // An image of the chart has no title.
+    // An exported image of the chart has no title, so the axis carries this caveat.
     axis: isSettled(set) ? "compactions included" : "",
   };
 }
@@ -374,7 +379,7 @@ function askedTable(
 ${figureTable(workload, subjects, [...(first ? [first] : []), ...asked], SPEED_METRICS)}</div>`;
   if (bars === undefined) return table;
   const isRepeated = bars.bars.some(({ runs }) => runs > 1);
-  const caption = isRepeated ? "With the lowest and the highest run." : "One run each.";
+  const caption = isRepeated ? "Whiskers show the lowest and the highest run." : "One run each.";
   return html`<div class="decides">${table}${chartFigure(bars, caption)}</div>`;
 }
 
@@ -409,9 +414,9 @@ ${place.group && problemNote(place.group, checked)}</th>`;
 <thead><tr><th>Engine</th>${head}</tr></thead><tbody>${rows}</tbody></table></div>`;
 }
 
-// Both
+// Shared helpers
 
-/** Choices name engines with all of their settings, and other answers as the page does. */
+/** Finds a subject by its display name, or else by its engine with settings, as choices name it. */
 function subjectOf(engine: string, subjects: readonly Subject[]): Subject | undefined {
   const named = subjects.find(({ name }) => name === engine);
   return named ?? subjects.find((subject) => subject.engine === engine);
@@ -442,7 +447,7 @@ function markOf({ mark }: Place): Markup | undefined {
   return html`<span class="mark${mark === "best" ? " best" : ""}">${mark}</span>`;
 }
 
-/** Explains the marks that were used, and says what all workloads have in common. */
+/** Renders a legend that explains the marks in use and the conditions common to all workloads. */
 function legend(workloads: readonly Workload[]): Markup | undefined {
   const [first] = workloads;
   if (first === undefined) return undefined;
@@ -455,10 +460,10 @@ function legend(workloads: readonly Workload[]): Markup | undefined {
   const where = settled.length === workloads.length ? "" : ` in ${settled.join(", ")}`;
   const rate = `Operations/s${settled.length === 0 ? "" : `, compactions included${where}`}`;
   const figure = workloads.some(({ set }) => set?.open)
-    ? `${rate}; where the load was given, response time at p99. `
+    ? `${rate}; p99 response time for open-loop workloads. `
     : `${rate}. `;
   const harness = places.some(({ isHarness }) => isHarness === true)
-    ? "null stores nothing: it shows what measuring itself costs. "
+    ? "The null engine stores nothing, so it shows the overhead of the harness. "
     : "";
   const conditions = first.set?.conditions;
   const isSame = workloads.every(({ set }) => set?.conditions === conditions);

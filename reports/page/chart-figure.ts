@@ -1,12 +1,12 @@
-// A chart in the page: its canvas, its controls, and the place for its figures as a table.
+// Renders a chart in the page: its canvas, its controls, and a placeholder for its data table.
 
 import type { BarChart, ChartSpec, LineChart } from "./chart-spec.ts";
 import { labelBar, labelLines } from "./client/label-lines.ts";
 import { html, type Markup } from "./markup.ts";
 
 /**
- * @param caption says in a sentence what the chart shows and how it was made.
- * @param hasControls false if others control it.
+ * @param caption a sentence that describes what the chart shows and how it was made.
+ * @param hasControls false if the chart is driven by shared controls elsewhere on the page.
  */
 export function chartFigure(spec: ChartSpec, caption: string, hasControls = true): Markup {
   const choices = hasControls && spec.kind !== "bars" ? chartControls([spec]) : undefined;
@@ -27,13 +27,13 @@ function tablePlace(spec: ChartSpec): Markup | undefined {
   if (spec.kind === "heat") return undefined;
   const place = html`<div class="scroll" tabindex="0" id="${spec.id}-table"></div>`;
   if (spec.kind === "compare") return place;
-  return html`<details class="figures"><summary>Figures as a table</summary>${place}</details>`;
+  return html`<details class="figures"><summary>Data as a table</summary>${place}</details>`;
 }
 
-/** Length of a line of labels on a phone. */
+/** The number of characters in one line of a label on a phone. */
 const NARROW_CHARS = 18;
 
-/** Custom properties for the style sheet's height of a chart: number of lanes, and legend. */
+/** Returns the CSS custom properties from which the style sheet computes the chart's height. */
 function sizeOf(spec: ChartSpec): string {
   if (spec.kind === "bars") {
     const wide = spec.bars.length > 12 ? 24 : 36;
@@ -47,14 +47,14 @@ function sizeOf(spec: ChartSpec): string {
   return `--lanes:${lanesHeight(spec)}px;--legend:${Math.max(0, lines - 4)}`;
 }
 
-/** Largest height of the lanes of a chart, in pixels; 0 without events. */
+/** Returns the maximum height of a chart's event lanes in pixels, or 0 if it has no events. */
 export function lanesHeight(spec: LineChart): number {
   const counts = Object.values(spec.lanes?.views ?? {}).map((shown) => shown.length);
   const most = Math.max(0, ...counts);
   return most === 0 ? 0 : 6 + 18 * most;
 }
 
-/** Controls that change all these charts together, which have the same choices. */
+/** Renders one set of controls for the given charts, which must all offer the same choices. */
 export function chartControls(specs: readonly Exclude<ChartSpec, BarChart>[]): Markup {
   const [spec] = specs as [(typeof specs)[number]];
   const ids = specs.map(({ id }) => id).join(" ");
@@ -66,7 +66,7 @@ export function chartControls(specs: readonly Exclude<ChartSpec, BarChart>[]): M
     return html`<label>${choice.name}
 <select data-chart="${ids}" data-choice="${index}">${options}</select></label>`;
   });
-  // A log axis does not help with shares, and the axis of a heat map is fixed to its bands.
+  // A log scale is not useful for percentages, and a heat map's axis is fixed to its bands.
   if (spec.kind === "heat" || spec.y === "percent") {
     return html`<div class="controls">${selects}</div>`;
   }

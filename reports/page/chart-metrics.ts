@@ -1,4 +1,4 @@
-// Adapts metrics to charts, which have fewer units and show shares in percent.
+// Adapts metrics to charts, which have fewer units and show fractions as percentages.
 
 import { type Spread, spread } from "../analysis/groups.ts";
 import type { Metric, MetricUnit } from "../analysis/metrics.ts";

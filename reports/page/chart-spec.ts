@@ -1,4 +1,5 @@
-// The data of a page for its script (client/): its charts without markup or Chart.js, and colours.
+// The data that a page embeds for its script (client/): chart descriptions, independent of HTML and
+// Chart.js, and colour themes.
 
 /** Colours for charts, since CSS does not apply to a canvas. */
 export interface ChartTheme {
@@ -7,7 +8,7 @@ export interface ChartTheme {
   readonly grid: string;
   readonly shade: string;
   readonly background: string;
-  /** Colours of subjects, indexed by slot. */
+  /** The colour of each compared store, indexed by its slot. */
   readonly palette: readonly string[];
   /** Colours of events, by kind. */
   readonly events: Readonly<Record<string, string>>;
@@ -18,7 +19,7 @@ export interface PageData {
   readonly charts: readonly ChartSpec[];
 }
 
-/** Why a value is unusable: a short name for the image, and the reason for tables and CSV files. */
+/** Why a value is unusable: `kind` labels it in the chart; `reason` goes into tables and CSV. */
 export interface ChartProblem {
   readonly kind: string;
   readonly reason: string;
@@ -31,11 +32,13 @@ export interface ChartSeries {
   readonly dash: "solid" | "dashed" | "dotted" | "dash-dotted";
   /** x0, y0, x1, y1, ...; x never decreases, except in a `curve`. */
   readonly points: readonly number[];
-  /** Of a `sweep`, the lowest and the highest repeat of each point. */
+  /** For a `sweep`, the minimum and maximum over the repeats of each point. */
   readonly ranges?: readonly number[];
-  /** Indices of points without a figure, whose y means nothing: the line is interrupted there. */
+  /**
+   * The indices of points without a value. Their y is meaningless, and the line has a gap there.
+   */
   readonly gapsAt?: readonly number[];
-  /** Of a `sweep`, the problems of its unusable points, by their index. */
+  /** For a `sweep`, the problem of each unusable point, keyed by the point's index. */
   readonly problems?: Readonly<Record<number, ChartProblem>>;
   /** End of the warm-up on the x axis; absent without one. */
   readonly warmupEnd?: number;
@@ -43,7 +46,7 @@ export interface ChartSeries {
   readonly errorsAt?: readonly number[];
   /** Index of the knee: the load beyond which latency grows faster than throughput. */
   readonly knee?: number;
-  /** Indices of points at which a new level begins (a change point of a trend). */
+  /** The indices of the change points of a trend. */
   readonly changesAt?: readonly number[];
 }
 
@@ -67,14 +70,14 @@ export interface Lanes {
   readonly views: Readonly<Record<string, readonly number[]>>;
 }
 
-/** `rate` is operations per second. */
+/** The unit of a chart axis. `rate` is operations per second. */
 export type FigureUnit = "nanoseconds" | "rate" | "bytes" | "percent" | "times" | "count";
 
 /** A select box of a chart. */
 export interface ChartChoice {
   readonly name: string;
   readonly options: readonly string[];
-  /** Index of the option that is selected at first. */
+  /** The index of the initially selected option. */
   readonly initial: number;
 }
 
@@ -87,16 +90,16 @@ export interface LineChart {
   readonly x?: string;
   /** Names of the x values 1, 2, 3, ... of a `curve` whose x axis is not a rate. */
   readonly places?: readonly string[];
-  /** The values of a `sweep`, which are its ticks. */
+  /** The x axis of a `sweep`, which has a tick at each measured value. */
   readonly xScale?: {
     readonly isLog: boolean;
     readonly ticks: readonly number[];
     readonly texts: readonly string[];
   };
   readonly y: FigureUnit;
-  /** By the option of the first choice, where options have different units. */
+  /** The y unit for each option of the first choice, if the options have different units. */
   readonly units?: readonly FigureUnit[];
-  /** By this option too: the highest value of all charts beside it, whose axes end alike. */
+  /** For each option of the first choice, the maximum over adjacent charts that share a y range. */
   readonly highest?: readonly number[];
   readonly yLog: boolean;
   readonly choices: readonly ChartChoice[];
@@ -133,7 +136,10 @@ export interface BarChart {
 export interface HeatMap {
   /** Edges of the columns in seconds; one more than there are columns. */
   readonly edges: readonly number[];
-  /** One digit per band in each column, starting at `firstBand` of the chart. */
+  /**
+   * Each column is a string with one intensity digit per latency band, from the chart's
+   * `firstBand`.
+   */
   readonly columns: readonly string[];
   /** End of the warm-up in seconds; 0 without one. */
   readonly warmupEnd: number;
@@ -147,24 +153,24 @@ export interface HeatChart {
   /** One map per option of the choice; a single one without a choice. */
   readonly maps: readonly HeatMap[];
   readonly bandsADecade: number;
-  /** Bands are numbered from 1 ns. */
+  /** Latency bands are logarithmic, and band 0 starts at 1 ns. */
   readonly firstBand: number;
   readonly lastBand: number;
 }
 
-/** An entry that the reader can select for a comparison of two. */
+/** An entry that the reader can select in the "Compare any two" table. */
 export interface ComparedEntry {
   /** Index into `conditions`. */
   readonly set: number;
   /** Index of the result that it belongs to. */
   readonly result: number;
-  /** Present for a single run of another entry. */
+  /** Set if this entry is a single run of another entry. */
   readonly isRun?: true;
-  /** By the index of the metric. */
+  /** The values of each metric, in the order of the chart's `metrics`. */
   readonly metrics: readonly ComparedValues[];
 }
 
-/** The repeat and the value of each run, in turns; and why they are unusable, if they are. */
+/** `runs` alternates repeat numbers and values. `problem` says why the values are unusable. */
 export type ComparedValues = readonly [runs: readonly number[], problem?: string];
 
 export interface CompareChart {
@@ -173,7 +179,7 @@ export interface CompareChart {
   readonly title: string;
   readonly y: "nanoseconds";
   readonly yLog: boolean;
-  /** The choices of the first and the second entry; their options are the entries. */
+  /** The select boxes for the first and the second entry; their options are the entries. */
   readonly choices: readonly ChartChoice[];
   /** The percentile curve of each entry. */
   readonly series: readonly ChartSeries[];
@@ -185,7 +191,7 @@ export interface CompareChart {
   }[];
   /** The number of runs that a verdict needs. */
   readonly runsMin: number;
-  /** By set, why two of its entries get no verdict; empty if they get one. */
+  /** For each set, why its entries cannot be given a verdict; empty if they can. */
   readonly unranked: readonly string[];
   /** Benchmark and conditions of each set, as text. */
   readonly conditions: readonly string[];

@@ -1,4 +1,4 @@
-// The charts of a comparison set as plain data, without markup, colours or Chart.js.
+// Describes the charts of a comparison set as plain data, without markup, colours or Chart.js.
 //
 //  - bars: throughput of each group, with the range over its runs as error bar.
 //  - percentiles: latency over 1/(1-p), runs merged, one view per operation.
@@ -14,20 +14,22 @@ import { quantileCurve } from "../hdr/percentiles.ts";
 import { labelMetric, spreadForChart } from "./chart-metrics.ts";
 import type { Bar, BarChart, ChartSeries, LineChart } from "./chart-spec.ts";
 
-/** Percentiles at which the curve has ticks; its table (client/tables.ts) lists the same. */
+/**
+ * The percentiles at which the curve has ticks. Its table (client/tables.ts) uses the same list.
+ */
 const PERCENTILE_TICKS: readonly number[] = [50, 90, 99, 99.9, 99.99, 99.999];
 
 /** Name of the view that merges all operations. */
 const ALL_OPERATIONS = "All operations";
 
-/** 1/(1-p) of a percentile from 0 to below 100, without rounding errors: 99.9 -> 1000. */
+/** Returns 1/(1-p) for a percentile below 100, without rounding errors: 99.9 -> 1000. */
 function tailPosition(percentile: number): number {
   return Number((100 / (100 - percentile)).toPrecision(8));
 }
 
 /**
- * The percentile curve as x, y pairs, y in nanoseconds and at least `floorNs`. Besides evenly
- * spaced points it has one at each tick, so the values read at ticks are exact.
+ * Returns the percentile curve as x, y pairs, with y in nanoseconds and at least `floorNs`. In
+ * addition to evenly spaced points, it has a point at each tick, so the values at ticks are exact.
  */
 function percentilePoints(histogram: Histogram, floorNs: number, density?: number): number[] {
   const places = new Map<number, number>();
@@ -42,8 +44,8 @@ function percentilePoints(histogram: Histogram, floorNs: number, density?: numbe
 }
 
 /**
- * The metric that ranks the set, as bars; absent when no group has it. The harness is left out
- * beside stores, since its bar would dwarf theirs.
+ * Creates a bar chart of the metric that ranks the set, or returns undefined if no group has it.
+ * The harness is omitted if there are stores, since its bar would dwarf theirs.
  */
 export function barChart(set: ComparisonSet): BarChart | undefined {
   const metric = chooseRankingMetric(set);
@@ -51,10 +53,12 @@ export function barChart(set: ComparisonSet): BarChart | undefined {
   if (chart === undefined) return undefined;
   if (set.open) return { ...chart, title: "Response time, p99", axis: "response time, p99" };
   const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
-  return { ...chart, title: `Throughput${settled}`, axis: `operations a second${settled}` };
+  return { ...chart, title: `Throughput${settled}`, axis: `operations per second${settled}` };
 }
 
-/** Any metric as bars, with unusable values marked; absent when no group has it. */
+/**
+ * Creates a bar chart of any metric, marking unusable values; undefined if no group has the metric.
+ */
 export function metricBars(set: ComparisonSet, metric: Metric): BarChart | undefined {
   const bars = storesOf(set).flatMap((group): Bar[] => {
     const values = spreadForChart(group.rows, metric);
@@ -69,13 +73,13 @@ export function metricBars(set: ComparisonSet, metric: Metric): BarChart | undef
   return { kind: "bars", id: `${set.id}-bars`, title: name, y: unit, axis: name, bars };
 }
 
-/** The groups of a set without the harness, unless it is the only one. */
+/** Returns the groups of a set without the harness, unless the harness is the only group. */
 export function storesOf(set: ComparisonSet): readonly Group[] {
   const stores = set.groups.filter((group) => !measuresHarness(group.subject));
   return stores.length > 0 ? stores : set.groups;
 }
 
-/** The latency percentiles; absent when no group recorded histograms. */
+/** Creates the latency percentile chart, or returns undefined if no group recorded histograms. */
 export function percentileChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
   const names = operationNames(set.groups.flatMap((group) => group.rows));
   const series: ChartSeries[] = [];
@@ -104,7 +108,7 @@ export function percentileChart(set: ComparisonSet, floorNs: number): LineChart 
   };
 }
 
-/** The curve of a group over all operations, with few points; none when nothing was recorded. */
+/** Returns a group's coarse percentile curve over all operations; empty if nothing was recorded. */
 export function percentileLine(group: Group, floorNs: number): ChartSeries {
   const { name: label, slot } = group.subject;
   const [line] = percentileSeries(group, undefined, floorNs, 2);
@@ -136,7 +140,9 @@ function percentileSeries(
   return lines;
 }
 
-/** Rounds to six digits: a chart cannot show more, and the page stays small. */
+/**
+ * Rounds to six significant digits, which is all that a chart can show and keeps the page small.
+ */
 export function significant(value: number): number {
   return Number(value.toPrecision(6));
 }

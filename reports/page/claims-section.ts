@@ -1,4 +1,4 @@
-// What the experiment claims, with the verdict of its runs.
+// Renders the experiment's claims with their verdicts.
 
 import type { Result } from "../model/result.ts";
 import { CLAIM_HEAD, claimRows } from "../text/claim-text.ts";
@@ -17,7 +17,7 @@ export function claimsSection(results: readonly Result[]): Markup | undefined {
 <div class="scroll" tabindex="0"><table>
 <thead><tr>${CLAIM_HEAD.map((text) => html`<th>${text}</th>`)}</tr></thead>
 <tbody>${rows}</tbody></table></div>
-<p class="legend-text">A claim holds if the whole interval satisfies it, and fails if no part of it
-does. Each run is one sample, and the intervals are right together in 95 of 100 experiments.</p>
+<p class="legend-text">A claim holds if its entire confidence interval satisfies it, and fails if no
+part of it does. Each run is one sample, and the intervals hold jointly with 95 % confidence.</p>
 ${[...sources].map((source) => html`<p class="legend-text">Source: ${source}</p>`)}</section>`;
 }

@@ -1,9 +1,9 @@
-// Makes the script of a page from modules in `client/`.
+// Bundles the modules in `client/` into the script of a page.
 
 import { readFileSync } from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 
-/** The modules as one script, without types, imports and exports. */
+/** Concatenates the modules into one script, without types, imports and exports. */
 export function clientScript(modules: readonly URL[]): string {
   const source = modules.map((url) => readFileSync(url, "utf8")).join("\n");
   const script = withoutTypes(source)
@@ -13,9 +13,11 @@ export function clientScript(modules: readonly URL[]): string {
   return `"use strict";\n(() => {\n${script}})();\n`;
 }
 
-/** The published package has JavaScript already, which this leaves as it is. */
+/**
+ * Strips TypeScript types. The published package already contains JavaScript, which is unchanged.
+ */
 function withoutTypes(source: string): string {
-  // Node warns that this function is experimental.
+  // Suppress Node's warning that `stripTypeScriptTypes` is experimental.
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {

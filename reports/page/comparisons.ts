@@ -1,5 +1,5 @@
-// Side-by-side comparisons: one engine across several results, and any two entries that the reader
-// selects. Both rank the groups of a set as its verdict does, so they cannot contradict it.
+// Renders side-by-side comparisons: one engine across several results, and any two entries that the
+// reader selects. Both use the same ranking as the set's verdict, so they cannot contradict it.
 
 import { describeVerdict, formatInterval } from "../analysis/comparison-text.ts";
 import { type ComparisonSet, type Group, measuresHarness, spread } from "../analysis/groups.ts";
@@ -27,15 +27,15 @@ import type {
 import { percentileLine } from "./charts.ts";
 import { html, type Markup, panel } from "./markup.ts";
 
-const TOO_FEW_RUNS = `a verdict needs ${RANKING_RUNS_MIN} runs of each`;
+const TOO_FEW_RUNS = `a verdict needs ${RANKING_RUNS_MIN} runs of each entry`;
 
 /**
- * Compares one engine across several results, for instance before and after a change.
+ * Compares one engine across several results, for instance before and after a change. Returns
+ * undefined for a single result, or if no engine was measured under the same conditions in two
+ * results.
  *
- * Absent for one result, and when no engine was measured under equal conditions in two.
- *
- * @param labels one for each result, in their order.
- * @param part of the page, in whose id that of the section begins.
+ * @param labels a label for each result, in the same order.
+ * @param part the prefix of the section's element ID.
  */
 export function changesSection(
   sets: readonly ComparisonSet[],
@@ -52,9 +52,9 @@ export function changesSection(
     return html`<th class="n">${label}</th>${ratio}`;
   });
   return html`<section id="${part}-changes"><h2>The same engine in different results</h2>
-<p class="legend-text">${NOT_INTERLEAVED} Median over the runs, lowest to highest run below it.
-Below each ratio are its 95 % interval and the verdict. Only what was measured under the same
-conditions is compared.</p>
+<p class="legend-text">${NOT_INTERLEAVED} Each value is the median over the runs, with their range
+below it. Below each ratio are its 95 % confidence interval and the verdict. Only runs under the
+same conditions are compared.</p>
 <div class="scroll" tabindex="0"><table class="changes"><thead><tr><th>Benchmark</th><th>Store</th>
 <th>Metric</th>${heads}</tr></thead>${bodies}</table></div></section>`;
 }
@@ -112,24 +112,25 @@ function ratioCell(
   return html`<td>${formatDigits(comparison.ratio)}${below}</td>`;
 }
 
-/** The panel that compares any two entries; absent when there is nothing to compare. */
+/** Renders the panel that compares any two entries; undefined if there is nothing to compare. */
 export function compareSection(chart: ChartSpec | undefined): Markup | undefined {
   if (chart === undefined) return undefined;
   const caption =
-    "The first solid, the second dashed; all runs of a store merged. In the table the median " +
-    "over the runs, from the lowest to the highest, and the ratio with its 95 % interval. The " +
-    "verdict is that of the second against the first. Each line has an error rate of 5 %.";
-  const inside = "latencies and all figures of both, side by side";
+    "The first entry is solid and the second is dashed; each curve merges all runs of a " +
+    "store. The table shows the median and the range over the runs, and the ratio with its " +
+    "95 % confidence interval. The verdict compares the second entry with the first. Each " +
+    "row has an error rate of 5 %.";
+  const inside = "latencies and all metrics of two entries, side by side";
   return panel(`${chart.id}-panel`, "Compare any two", inside, chartFigure(chart, caption));
 }
 
 /**
- * The data for comparing any two entries: stores with their repeats, and single runs. Absent when
- * there are fewer than two.
+ * Builds the data for comparing any two entries, where an entry is a store with all its repeats, or
+ * a single run. Returns undefined if there are fewer than two entries.
  *
- * @param everyRun whether single runs can be selected besides whole stores.
- * @param part of the page, in whose id that of the chart begins.
- * @param isChosen whether a stored choice ranks a set, which then gets no second ranking here.
+ * @param everyRun whether single runs can be selected in addition to stores.
+ * @param part the prefix of the chart's element ID.
+ * @param isChosen whether a stored choice already ranks a set, which is then not ranked again here.
  */
 export function compareChart(
   verdicts: readonly SetVerdict[],
@@ -168,7 +169,7 @@ export function compareChart(
   return {
     kind: "compare",
     id: `${part}-compare`,
-    title: "Latency by percentile of both",
+    title: "Latency by percentile of both entries",
     y: "nanoseconds",
     yLog: true,
     series,

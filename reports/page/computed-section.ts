@@ -1,4 +1,4 @@
-// What was computed instead of measured, one table for each computation.
+// Renders results that were computed rather than measured, with one table per computation.
 
 import { computedTables } from "../analysis/computed.ts";
 import type { Result } from "../model/result.ts";

@@ -1,4 +1,4 @@
-// What each store cost the machine, in one table that is folded away.
+// Renders the resource usage of each store as one collapsed table.
 
 import { type CostFigures, costFigures } from "../analysis/costs.ts";
 import { type ComparisonSet, type Group, spread } from "../analysis/groups.ts";
@@ -15,24 +15,24 @@ interface Column {
 
 const COLUMNS: readonly Column[] = [
   {
-    name: html`Processor time<br>an operation`,
+    name: html`CPU time<br>per operation`,
     figure: "cpuNsPerOperation",
     format: formatNanoseconds,
   },
-  { name: html`Memory<br>at its peak`, figure: "peakAnonymousBytes", format: formatBytes },
-  { name: html`Shared with files<br>at its peak`, figure: "peakSharedBytes", format: formatBytes },
+  { name: html`Peak<br>memory`, figure: "peakAnonymousBytes", format: formatBytes },
+  { name: html`Peak file-backed<br>memory`, figure: "peakSharedBytes", format: formatBytes },
   {
-    name: html`From the device<br>an operation`,
+    name: html`Device reads<br>per operation`,
     figure: "deviceBytesReadPerOperation",
     format: formatBytes,
   },
   {
-    name: html`To the device<br>an operation`,
+    name: html`Device writes<br>per operation`,
     figure: "deviceBytesWrittenPerOperation",
     format: formatBytes,
   },
   {
-    name: html`Write ampl.<br>to the device`,
+    name: html`Write amplification<br>(device)`,
     figure: "deviceWriteAmplification",
     format: formatDigits,
   },
@@ -41,9 +41,9 @@ const COLUMNS: readonly Column[] = [
 const SHOWN = METRICS.filter(({ kind, needsCompacted }) => kind === "cost" && !needsCompacted);
 
 /**
- * One line per benchmark and store that has costs; absent when none has.
+ * Renders one row per benchmark and store that has costs; undefined if there are none.
  *
- * @param part of the page, in whose id that of the table begins.
+ * @param part the prefix of the table's element ID.
  */
 export function costTable(sets: readonly ComparisonSet[], part: string): Markup | undefined {
   const known = sets.map(({ title, groups }) => {
@@ -64,12 +64,12 @@ export function costTable(sets: readonly ComparisonSet[], part: string): Markup 
     });
     return rows.length === 0 ? undefined : html`<tbody>${rows}</tbody>`;
   });
-  const inside = "processor time, memory, bytes read from and written to the device";
+  const inside = "CPU time, memory, and bytes read from and written to the device";
   const table = html`<div class="scroll" tabindex="0"><table>
-<caption>Median over the runs, of the whole process: store and harness, or a rival's program.
-What the harness takes by itself is shown for the engine null, if that was measured.</caption>
+<caption>Median over the runs, for the entire process: the store and the harness, or an external
+benchmark program. The null engine, if it was measured, shows the overhead of the harness.</caption>
 <thead><tr><th>Benchmark</th><th>Store</th>${head}</tr></thead>${bodies}</table></div>`;
-  return panel(`${part}-costs`, "What it costs", inside, table);
+  return panel(`${part}-costs`, "Resource usage", inside, table);
 }
 
 function text(group: Group, { figure, format }: Column): string {

@@ -1,4 +1,4 @@
-// What each engine says of itself, in one table that is folded away.
+// Renders the statistics that each engine reports about itself, as one collapsed table.
 
 import { type ComparisonSet, type Group, spread } from "../analysis/groups.ts";
 import { METRICS } from "../analysis/metrics.ts";
@@ -26,17 +26,17 @@ const ENGINE_FIGURES: readonly EngineFigure[] = [
   { name: "Space ampl.", read: field("spaceAmplification"), format: formatDigits },
   { name: "Files", read: field("files"), format: formatCount },
   { name: "On disk", read: field("diskBytes"), format: formatBytes },
-  { name: "Dead on disk", read: field("deadBytes"), format: formatBytes },
-  { name: "Debt", read: field("compactionDebtBytes"), format: formatBytes },
+  { name: "Dead bytes", read: field("deadBytes"), format: formatBytes },
+  { name: "Compaction debt", read: field("compactionDebtBytes"), format: formatBytes },
   { name: "Syncs", read: field("syncs"), format: formatCount },
   { name: "Writes", read: field("writes"), format: formatCount },
   { name: "Mapped writes", read: field("mappedWrites"), format: formatCount },
   { name: "Cache hits", read: cacheHitShare, format: percent },
-  { name: "Hit takes", read: field("hitLatencyNs"), format: formatNanoseconds },
-  { name: "Miss takes", read: field("missLatencyNs"), format: formatNanoseconds },
+  { name: "Hit latency", read: field("hitLatencyNs"), format: formatNanoseconds },
+  { name: "Miss latency", read: field("missLatencyNs"), format: formatNanoseconds },
   { name: "Filter false pos.", read: falsePositiveShare, format: percent },
   { name: "Stalls", read: field("stalls"), format: formatCount },
-  { name: "Stalled", read: field("stallNs"), format: (ns) => formatDuration(ns / 1e6) },
+  { name: "Stall time", read: field("stallNs"), format: (ns) => formatDuration(ns / 1e6) },
   { name: "Keys", read: field("keys"), format: formatCount },
 ];
 
@@ -47,10 +47,10 @@ function field(name: string): (stats: Row["stats"]) => number | undefined {
 }
 
 /**
- * What the engines reported about themselves at the end of a run, one line per benchmark and store;
- * absent when none reported anything.
+ * Renders the statistics that the engines reported at the end of a run, with one row per benchmark
+ * and store. Returns undefined if no engine reported any.
  *
- * @param part of the page, in whose id that of the table begins.
+ * @param part the prefix of the table's element ID.
  */
 export function engineFigures(sets: readonly ComparisonSet[], part: string): Markup | undefined {
   const groups = sets.flatMap((set) => set.groups);
@@ -76,13 +76,13 @@ ${problemNote(group, SHOWN)}</th>${cells}
     return html`<tbody>${rows}</tbody>`;
   });
   const table = html`<div class="scroll" tabindex="0"><table class="engines">
-<caption>What each engine says of itself at the end of a run, median over the runs; a dash: it
-cannot know.</caption>
+<caption>Statistics reported by each engine at the end of a run, median over the runs. A dash means
+that the engine does not report the value.</caption>
 <thead><tr><th>Benchmark</th><th>Store</th>${head}
 <th>Bytes written</th><th>In memory</th>${leveled ? html`<th>Levels</th>` : undefined}</tr></thead>
 ${bodies}</table></div>`;
   const inside = "amplification, files, caches, syncs, stalls";
-  return panel(`${part}-figures`, "Engine figures", inside, table);
+  return panel(`${part}-figures`, "Engine statistics", inside, table);
 }
 
 function hasFigure(group: Group, figure: EngineFigure): boolean {
@@ -113,18 +113,23 @@ function percent(share: number): string {
   return `${formatDigits(share)} %`;
 }
 
-/** Files and bytes of non-empty levels in the last run: `0: 4 of 8.00 MiB`. */
+/** Formats the files and bytes of each non-empty level in the last run: `0: 4 files, 8.00 MiB`. */
 function levelsText(group: Group): string {
   const { levels } = group.rows[group.rows.length - 1]!.stats;
   if (!Array.isArray(levels)) return ABSENT;
   const texts = levels.flatMap((level: { files?: unknown; bytes?: unknown } | null, index) => {
     const files = numberOf(level?.files) ?? 0;
-    return files === 0 ? [] : [`${index}: ${files} of ${formatBytes(numberOf(level?.bytes))}`];
+    return files === 0
+      ? []
+      : [
+          `${index}: ${files} ${files === 1 ? "file" : "files"}, ` +
+            `${formatBytes(numberOf(level?.bytes))}`,
+        ];
   });
   return texts.length === 0 ? ABSENT : texts.join(", ");
 }
 
-/** The sum, then its parts by size: `12.0 MiB: index 8.00 MiB, tail 4.00 MiB`. */
+/** Formats a total and its parts, largest first: `12.0 MiB: index 8.00 MiB, tail 4.00 MiB`. */
 function partsText(group: Group, name: string): string {
   // Medians of parts do not add up, so the parts come from the last run.
   const value = group.rows[group.rows.length - 1]!.stats[name];

@@ -1,5 +1,5 @@
-// The page of `engines --suite faults`: a table for each fault, with a sentence on what it is, and
-// one on what a lie means for a user.
+// Renders the report of `engines --suite faults`. Each fault has a table, a description, and the
+// consequence for a user if an engine mishandles the fault.
 
 import { FAULT_NAMES, FAULTS } from "../model/fault-kinds.ts";
 import { type FaultResult, type FaultRow, LIES, liesOf } from "../model/fault-result.ts";
@@ -8,18 +8,17 @@ import { formatCount, formatInstant } from "../text/format.ts";
 import { html, type Markup } from "./markup.ts";
 import { htmlPage, pageHeader } from "./page.ts";
 
-const OUTCOMES_TOLD = html`<p class="legend-text">Detected: an error says so, or the store does not
-open. Recovered: everything is there. Prefix: the last writes are gone from the file that was being
-written when the process ended, where no engine can tell damage from an unfinished write. All other
-columns should be 0: the store answers, and the answer is wrong, or the program that uses it ends or
-waits for ever.</p>`;
+const OUTCOMES_TOLD = html`<p class="legend-text">Detected: the engine reported an error, or the
+store did not open. Recovered: all data was intact. Prefix: the last writes were lost from the file
+that was being written when the process ended, where no engine can distinguish damage from an
+unfinished write. All other columns should be 0: they count wrong results, crashes and hangs.</p>`;
 
 export function faultPage(result: FaultResult): string {
   const { title, startedAt, rows, skipped, environment, seed } = result;
   const meta = `${formatInstant(startedAt)} · ${environment.platform} · seed ${seed}`;
   const left = [
     ...notesOf(rows),
-    ...skipped.map(({ engine, reason }) => `${engine} was left out: ${reason}`),
+    ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
   ].map((text) => html`<li>${text}</li>`);
   const body = html`<main>${pageHeader(title, meta)}
 <section id="answer"><h2>Which engines detect corruption</h2>
@@ -29,7 +28,7 @@ ${FAULT_NAMES.map((fault) => faultSection(fault, rows))}</main>`;
   return htmlPage(title, body, []);
 }
 
-/** Cases with a lie by engine and fault. */
+/** Renders the number of cases with an incorrect outcome for each engine and fault. */
 function summary(rows: readonly FaultRow[]): Markup {
   const engines = [...new Set(rows.map(({ engine }) => engine))];
   const faults = FAULT_NAMES.filter((fault) => rows.some((row) => row.fault === fault));
@@ -46,7 +45,7 @@ ${formatCount(row.cases)}</small></td>`;
   );
   const head = faults.map((fault) => html`<th class="n">${fault}</th>`);
   return html`<div class="scroll" tabindex="0"><table class="quorums"><thead><tr>
-<th>Wrong, lost or stuck</th>${head}</tr></thead>
+<th>Incorrect outcomes</th>${head}</tr></thead>
 <tbody>${lines}</tbody></table></div>`;
 }
 
@@ -69,7 +68,7 @@ ${cells}</tr>`;
     if (example === undefined) return [];
     return [html`<li>${engine}: ${example.what}<br><code>${example.command}</code></li>`];
   });
-  return html`<section><h2>${fault}</h2><p>${what} If an engine lies: ${meaning}</p>
+  return html`<section><h2>${fault}</h2><p>${what} Risk if mishandled: ${meaning}</p>
 <div class="scroll" tabindex="0"><table class="quorums"><thead><tr><th>Engine</th>${head}</tr>
 </thead><tbody>${lines}</tbody></table></div>
 ${told.length === 0 ? undefined : html`<ul>${told}</ul>`}</section>`;

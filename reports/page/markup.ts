@@ -27,8 +27,8 @@ export function raw(text: string): Markup {
 }
 
 /**
- * JSON for a script element: without `<`, so neither `</script` nor `<!--` can end or confuse it,
- * and without U+2028 and U+2029, which older JavaScript took for line ends.
+ * Serialises JSON for a script element. It escapes `<`, so that neither `</script` nor `<!--` can
+ * affect HTML parsing, and U+2028 and U+2029, which older JavaScript treats as line terminators.
  */
 export function scriptJson(value: unknown): Markup {
   const escaped = visibleText(JSON.stringify(value)).replace(
@@ -45,13 +45,13 @@ function render(value: MarkupValue): string {
   return markupText(String(value));
 }
 
-/** A part of the page that is folded at first; `inside` says what it has. */
+/** Renders a panel that is initially collapsed; `inside` summarises its contents. */
 export function panel(id: string, title: string, inside: string, body: MarkupValue): Markup {
   return html`<details class="panel" id="${id}"><summary><h3>${title}</h3> <span>${inside}</span>
 </summary>${body}</details>`;
 }
 
-/** Name of a store with a swatch of its colour in the charts. */
+/** Renders the name of a store with a swatch of its chart colour. */
 export function subjectName(subject: Subject): Markup {
   const swatch = html`<span class="swatch c${subject.slot}"></span>`;
   return html`<span class="subject">${swatch}${subject.name}</span>`;

@@ -1,5 +1,6 @@
-// How throughput depends on the size of the memory, beside what was read from the device: so that
-// everybody sees whether the disk was measured. And how the costs grow with the data.
+// Shows how throughput depends on the memory limit, together with the bytes read from the device,
+// so that readers can see whether the benchmark reached the disk. Also shows how costs grow with
+// the data size.
 
 import type { Subject } from "../analysis/groups.ts";
 import type { Choice, CurvePoint } from "../model/choice.ts";
@@ -14,7 +15,7 @@ interface MemorySection {
   readonly charts: readonly LineChart[];
 }
 
-/** Empty for choices under a single bound, and with one size of the data. */
+/** Renders nothing for a choice that was measured with a single memory limit and data size. */
 export function memorySections(
   subjects: readonly Subject[],
   choices: Readonly<Record<string, Choice>> = {},
@@ -24,8 +25,9 @@ export function memorySections(
     return curve.length === 0 ? [] : [chartOf(curve, subjects, `memory${i || ""}`, title)];
   });
   const caption =
-    "The memory holds the engine and the pages of its files. Where nothing was read " +
-    "from the device, the disk was not measured. Rates of writes include compactions.";
+    "The memory limit covers the engine and the page cache for its files. " +
+    "Where nothing was read from the device, disk performance was not " +
+    "measured. Write throughput includes compactions.";
   const sections = charts.map((chart) => html`<section>${chartFigure(chart, caption)}</section>`);
   const grown = Object.entries(choices).map(([name, choice]) => {
     return growthSection(choice, Object.keys(choices).length === 1 ? "" : `, ${name}`);
@@ -41,7 +43,7 @@ function growthSection(choice: Choice, title: string): Markup | undefined {
     const figures = cells.map((cell) => html`<td class="n">${cell}</td>`);
     return html`<tr><th scope="row">${engine}</th>${figures}</tr>`;
   });
-  return html`<section><h2>With more data${title}</h2>
+  return html`<section><h2>Growth with data size${title}</h2>
 <div class="scroll" tabindex="0"><table>
 <thead><tr><th>${first}</th>${titles.map((each) => html`<th class="n">${each}</th>`)}</tr></thead>
 <tbody>${rows}</tbody></table></div><p>${table.note}</p></section>`;
@@ -58,12 +60,12 @@ function chartOf(
   };
   return sweepChart({
     id,
-    title: `By limit of the memory${title}`,
+    title: `By memory limit${title}`,
     setting: "memoryBytes",
     initial: 0,
     figures: [
       { name: "Operations per second", unit: "rate" },
-      { name: "Read from the device per operation", unit: "bytes" },
+      { name: "Device reads per operation", unit: "bytes" },
     ],
     lines: [...Map.groupBy(curve, ({ engine }) => engine)].map(([engine, own]) => ({
       label: engine,

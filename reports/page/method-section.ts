@@ -1,5 +1,5 @@
-// How the figures came about: what the reader set, the command, all settings, the machine, and what
-// the words mean.
+// Renders the methodology section: the settings that the user gave, the command, all settings, the
+// machine, and a glossary.
 
 import { cacheOf, spread } from "../analysis/groups.ts";
 import { RANKING_RUNS_MIN } from "../analysis/verdict.ts";
@@ -24,8 +24,8 @@ export function methodSection(results: readonly Result[], labels: readonly strin
   });
   const isSet = given.some((settings) => settings.size > 0);
   const others = given.some(namesFile)
-    ? "Everything else is as the file says, or had its default: see all settings below."
-    : `${isSet ? "Everything else" : "Everything"} had its default.`;
+    ? 'All other settings come from the file or have their defaults; see "All settings" below.'
+    : `${isSet ? "All other settings" : "All settings"} had their default values.`;
   const grid = (tables: Markup | readonly Markup[]) =>
     html`<div class="settings-grid">${tables}</div>`;
   const all = grid(configurationTables(results, labels));
@@ -34,19 +34,19 @@ export function methodSection(results: readonly Result[], labels: readonly strin
 ${isSet ? settingsTable("Settings", given, labels) : undefined}
 <p class="legend-text">${others}</p>
 ${commands(results, labels)}
-${panel("settings", "All settings", "with their defaults, by the names in result.json", all)}
-${panel("environment", "Environment", "the machine, its system and the versions", machine)}
-${panel("words", "Words", "what the terms on this page mean", glossary())}</section>`;
+${panel("settings", "All settings", "including defaults, named as in result.json", all)}
+${panel("environment", "Environment", "machine, OS and software versions", machine)}
+${panel("words", "Glossary", "the terms used on this page", glossary())}</section>`;
 }
 
-/** Flags that say where a result goes and how its progress is shown. */
+/** Flags that only control where the result is written and how progress is shown. */
 const NOT_SETTINGS: ReadonlySet<string> = new Set(["out", "json", "live", "watch", "s"]);
-/** Flags without a value, after which a file may follow. */
+/** Flags that take no value, so a following argument is positional, such as a file. */
 const SWITCHES: ReadonlySet<string> = new Set([
   ...["json", "live", "watch", "histories", "histogram", "db-bench", "load", "predict", "s", "t"],
 ]);
 
-/** What the reader set, in the words of the command: `value-size` `1KB` is "value size: 1KB". */
+/** Extracts the settings from a command line: `--value-size 1KB` becomes "value size: 1KB". */
 function givenSettings([, verb = "", ...words]: readonly string[]): Settings {
   const settings = new Map<string, string>();
   const add = (flag: string, value: string) => {
@@ -69,7 +69,7 @@ function givenSettings([, verb = "", ...words]: readonly string[]): Settings {
   return settings;
 }
 
-/** Whether a command got settings from a file, which the report does not have. */
+/** Returns whether the command read settings from a file, which the report does not include. */
 function namesFile(given: Settings): boolean {
   return ["run", "choose", "P"].some((name) => given.has(name));
 }
@@ -85,7 +85,10 @@ const RUN_SETTINGS: Readonly<Record<string, (row: Row) => string | undefined>> =
   load: ({ loop }) => `${loop.kind} loop`,
 };
 
-/** What the runs had in common, by the names in an experiment file; else each of the values. */
+/**
+ * Returns the main settings of the runs, named as in an experiment file. A setting that varies
+ * between runs lists all of its values.
+ */
 function runSettings(rows: readonly Row[]): Settings {
   if (rows.length === 0) return new Map();
   const settings = new Map(
@@ -98,7 +101,7 @@ function runSettings(rows: readonly Row[]): Settings {
   const times = spread(measured.map(({ elapsedNs }) => elapsedNs / 1e6));
   if (times === undefined) return settings;
   const ends = new Set([times.min, times.max].map(formatDuration));
-  return settings.set("time of a run", [...ends].join(" to "));
+  return settings.set("run duration", [...ends].join(" to "));
 }
 
 function commands(results: readonly Result[], labels: readonly string[]): Markup {
@@ -107,21 +110,21 @@ function commands(results: readonly Result[], labels: readonly string[]): Markup
     const command = formatCommand(result.command);
     return html`${label}<pre><code>${command}</code></pre><p>Seed ${result.seed}</p>`;
   });
-  return html`<div class="command" id="command"><h3>Made with</h3>${each}</div>`;
+  return html`<div class="command" id="command"><h3>Command</h3>${each}</div>`;
 }
 
 /** Values of settings by name, in order. */
 type Settings = ReadonlyMap<string, string>;
 
-/** Machine, system and programs, one column per result. */
+/** Renders the machine, operating system and software versions, with one column per result. */
 function environmentTable(results: readonly Result[], labels: readonly string[]): Markup {
   const columns = results.map((result) => environmentSettings(result));
   return settingsTable("Environment", columns, labels);
 }
 
 /**
- * All settings of the results. A setting that is itself a group, such as the properties of a
- * workload, gets its own table.
+ * Renders all settings of the results. A setting that is itself a group, such as the properties of
+ * a workload, gets its own table.
  */
 function configurationTables(results: readonly Result[], labels: readonly string[]): Markup[] {
   const plain = results.map((result) => plainSettings(result.config));
@@ -169,7 +172,7 @@ function environmentSettings(result: Result): Settings {
   const git =
     environment.gitCommit === undefined
       ? undefined
-      : `${environment.gitCommit}${environment.gitDirty ? ", with changes not committed" : ""}`;
+      : `${environment.gitCommit}${environment.gitDirty ? ", with uncommitted changes" : ""}`;
   const entries: [string, string | undefined][] = [
     ["Started", formatInstant(result.startedAt)],
     ["Resumed", resumeTimes(result).map(formatInstant).join(", ") || undefined],
@@ -186,8 +189,8 @@ function environmentSettings(result: Result): Settings {
     ["V8", environment.v8],
     ["ringbench", environment.ringbench],
     ["Git commit", git],
-    ["Cost of reading the clock", formatNanoseconds(environment.clockCostNs)],
-    ["Smallest step of the clock", formatNanoseconds(environment.clockStepNs)],
+    ["Clock read overhead", formatNanoseconds(environment.clockCostNs)],
+    ["Clock resolution", formatNanoseconds(environment.clockStepNs)],
     ["Load average at the start", formatDigits(environment.loadAverage)],
   ];
   return new Map(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
@@ -236,52 +239,58 @@ function titleCase(name: string): string {
 const WORDS: readonly (readonly [string, string])[] = [
   [
     "The fastest",
-    `A ranking needs ${RANKING_RUNS_MIN} runs of each store, and compares the runs of one ` +
-      "repeat with each other. A store is ahead of another if their ratio is at least 1.05 and " +
-      "its interval excludes 1. The intervals of all pairs of a workload hold together with " +
-      "95 % confidence; those of choose and start, with 99 %.",
+    `A ranking needs ${RANKING_RUNS_MIN} runs of each store, and pairs the runs of the same ` +
+      "repeat. A store is ahead of another if their ratio is at least 1.05 and its confidence " +
+      "interval excludes 1. The intervals of all pairs in a workload hold jointly with 95 % " +
+      "confidence, or 99 % for the choose and start commands.",
   ],
-  ["Equivalent", "The whole interval of the ratio is within 5 % of 1."],
+  ["Equivalent", "The entire confidence interval of the ratio is within 5 % of 1."],
   [
     "Inconclusive",
     "The runs show neither a difference nor equivalence. The stores may differ by any ratio " +
       "within the interval.",
   ],
-  ["Service time", "From sending an operation to its answer."],
+  ["Service time", "The time from sending an operation until it completes."],
   [
     "Response time",
-    "From the moment at which the operation was due by the offered load to its answer: " +
-      "the wait in the queue is in it. In open loop only.",
+    "The time from an operation's scheduled start until it completes, including any queueing " +
+      "delay. Measured in open loop only.",
   ],
   [
     "Closed loop",
-    "Each client sends its next operation when the last one is answered: " +
-      "a slow store is asked less.",
+    "Each client sends its next operation when the previous one " +
+      "completes, so a slow store receives less load.",
   ],
-  ["Open loop", "Operations are due at a given rate, whether the store keeps up or not."],
-  ["Warm-up", "Run and shown, but in no figure."],
+  [
+    "Open loop",
+    "Operations are scheduled at a fixed arrival rate, whether or not the store keeps up.",
+  ],
+  ["Warm-up", "Shown in the charts, but excluded from all metrics."],
   [
     "Durability",
-    "memory: in the process. os: the write call has returned; survives a kill. " +
-      "group: a sync shared by all that wait. sync: a sync of its own.",
+    "When a write is acknowledged. memory: once it is in the process's memory. os: once the " +
+      "write call has returned, so it survives a killed process. group: after a sync shared by " +
+      "all waiting writes. sync: after a sync of its own.",
   ],
   [
     "Latencies",
-    "From histograms with three significant digits: within 0.1 %. Of several runs the tables " +
-      "give the median of the runs' percentiles; the percentile curve merges the runs.",
+    "Taken from histograms with three significant digits, accurate to 0.1 %. " +
+      "With several runs, the tables show the median of the runs' percentiles, " +
+      "and the percentile curve merges the runs.",
   ],
   [
     "Flush, compaction, merge, snapshot, stall",
-    "What engines do by themselves: write memory to a table, merge tables of one level into " +
-      "the next, rewrite segments without what is dead, write all of memory to a file, and let " +
-      "writers wait until such work has caught up.",
+    "Background work in an engine. A flush writes memory to a table. A compaction " +
+      "merges tables of one level into the next. A merge rewrites segments without " +
+      "their dead records. A snapshot writes all of memory to a file. A stall blocks " +
+      "writers until this work has caught up.",
   ],
   [
     "Write, read, space amplification",
-    "Bytes written to files, read from files, and kept on disk, over the bytes that the user " +
-      "wrote, read, and has stored. Of a cluster: the bytes of all nodes over those that clients " +
-      "wrote and read, each once; how much space that takes is not known, since no node tells " +
-      "copies from keys.",
+    "Bytes written to files, read from files, and kept on disk, divided by the bytes that " +
+      "the user wrote, read, and stored. For a cluster, the bytes of all nodes are divided by " +
+      "the bytes that clients wrote and read, counted once. A cluster's space amplification is " +
+      "unknown, because nodes do not distinguish replicas from distinct keys.",
   ],
 ];
 

@@ -1,4 +1,5 @@
-// What the stores wrote, kept and read in vain, beside what a cost model expects of such trees.
+// Compares the measured write amplification, space amplification and false-positive reads of LSM
+// trees with the predictions of a cost model.
 
 import { type ComparisonSet, type Group, spread } from "../analysis/groups.ts";
 import {
@@ -20,14 +21,18 @@ interface Compared {
 const COMPARED: readonly Compared[] = [
   { name: "Write ampl. of tables", metric: TABLE_WRITE_AMPLIFICATION, format: formatDigits },
   { name: "Space ampl.", metric: SPACE_AMPLIFICATION, format: formatDigits },
-  { name: "False reads", metric: FALSE_READS, format: (share) => `${formatDigits(100 * share)} %` },
+  {
+    name: "False-positive reads",
+    metric: FALSE_READS,
+    format: (share) => `${formatDigits(100 * share)} %`,
+  },
 ];
 const SHOWN = COMPARED.map(({ metric }) => metric);
 
 /**
- * One line per benchmark and store that a model was asked about; absent without any.
+ * Renders one row per benchmark and store that has a model; undefined if there are none.
  *
- * @param part of the page, in whose id that of the table begins
+ * @param part the prefix of the table's element ID.
  */
 export function modelTable(sets: readonly ComparisonSet[], part: string): Markup | undefined {
   const bodies = sets.flatMap(({ title, groups }) => {
@@ -45,16 +50,16 @@ ${cellsOf(group)}</tr>`;
   const figures = COMPARED.map(({ name }) => html`<th class="span" colspan="2">${name}</th>`);
   const kinds = COMPARED.map(() => html`<th class="n">measured</th><th class="n">expected</th>`);
   const table = html`<div class="scroll" tabindex="0"><table>
-<caption>Median over the runs. Expected: computed from the sizes of the levels, for a tree whose
-keys are all overwritten equally often.</caption>
+<caption>Median over the runs. The expected values are computed from the level sizes, assuming
+that all keys are overwritten equally often.</caption>
 <thead><tr><th rowspan="2">Benchmark</th><th rowspan="2">Store</th>${figures}</tr>
 <tr>${kinds}</tr></thead>${bodies}</table></div>
 ${notes.length === 0 ? undefined : html`<ul class="notes">${notes}</ul>`}`;
-  const inside = "bytes written, space and false reads, measured and expected";
-  return panel(`${part}-model`, "Compactions and their model", inside, table);
+  const inside = "bytes written, space and false-positive reads, measured and expected";
+  return panel(`${part}-model`, "Compaction cost model", inside, table);
 }
 
-/** Where the model does not apply, only what was measured. */
+/** Renders the measured and expected values, or only the former if the model does not apply. */
 function cellsOf(group: Group): Markup {
   const predicted = whyNot(group) === undefined ? group.rows : [];
   const cells = COMPARED.map(({ metric, format }) => {
@@ -68,7 +73,7 @@ function whyNot({ rows }: Group): string | undefined {
   return rows.find(({ model }) => model?.doesNotApply !== undefined)?.model?.doesNotApply;
 }
 
-/** One line for each reason why nothing is expected, with the stores that it is true of. */
+/** Renders one note for each reason why the model does not apply, naming the affected stores. */
 function reasons(groups: readonly Group[]): Markup[] {
   const byReason = Map.groupBy(groups, whyNot);
   return [...byReason].flatMap(([why, same]) => {

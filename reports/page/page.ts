@@ -1,4 +1,4 @@
-// The frame of all pages: one self-contained file with its charts and their scripts.
+// The template for all pages: one self-contained HTML file with its charts and their scripts.
 //
 // The content security policy allows scripts only by the hash of their text, and no requests at
 // all, so no text in a result can run as code.
@@ -65,7 +65,7 @@ export function chartTheme(theme: "light" | "dark"): ChartTheme {
   };
 }
 
-/** Title, subtitle, and the choice of the theme. */
+/** Renders the title, the subtitle and the theme selector. */
 export function pageHeader(title: string, meta: string | undefined): Markup {
   const themes = ["system", "light", "dark"].map((name, i) => {
     const checked = i === 0 ? html` checked` : undefined;
@@ -75,7 +75,10 @@ export function pageHeader(title: string, meta: string | undefined): Markup {
 <fieldset class="themes"><legend>Theme</legend>${themes}</fieldset></header>`;
 }
 
-/** The modules of the page's script. They become one, since the page may not load any. */
+/**
+ * The modules of the page's script. They are concatenated, because the content security policy
+ * forbids loading modules, so their top-level names must be distinct.
+ */
 const CLIENT = [
   new URL("../text/format.ts", import.meta.url),
   new URL("../analysis/distributions.ts", import.meta.url),
@@ -98,8 +101,8 @@ const CLIENT = [
 let scripts: { readonly libraries: readonly string[]; readonly client: string } | undefined;
 
 /**
- * Source of Chart.js (UMD, minified, MIT) for a script element. The comment with the source map is
- * removed, since browsers would request the file; the licence banner stays.
+ * Returns the source of Chart.js (UMD, minified, MIT) for a script element. The source map comment
+ * is removed, since browsers would request the file; the licence banner stays.
  */
 function readChartLibrary(): string {
   // The package does not export its UMD build, so it is located next to the exported module.
@@ -108,7 +111,7 @@ function readChartLibrary(): string {
   return embeddable("Chart.js", source.replace(/\n?\/\/# sourceMappingURL=.*\s*$/, "\n"));
 }
 
-/** Source of svgcanvas (MIT), a module of CommonJS, as the global `svgcanvas`. */
+/** Returns the source of svgcanvas (MIT), a CommonJS module, wrapped as the global `svgcanvas`. */
 function readSvgLibrary(): string {
   const source = readFileSync(createRequire(import.meta.url).resolve("svgcanvas"), "utf8");
   const script = `/* svgcanvas, MIT License, Zeno Zeng */
@@ -119,5 +122,8 @@ function readSvgLibrary(): string {
 
 function embeddable(name: string, script: string): string {
   if (!/<\/script|<!--/i.test(script)) return script;
-  throw new Error(`This build of ${name} cannot be put into a page: it would end its script.`);
+  throw new Error(
+    `cannot embed this build of ${name} in a page: it contains ` +
+      "text that would close the script element",
+  );
 }

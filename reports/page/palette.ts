@@ -11,7 +11,7 @@ export interface Colour {
 
 export const CHART_BACKGROUND: Colour = { light: "#ffffff", dark: "#1b1f24" };
 
-/** Colours by slot; subjects beyond the last slot start again at the first. */
+/** The colours by slot. With more stores than slots, the colours are reused from the first. */
 export const PALETTE: readonly Colour[] = [
   { light: "#0b62b5", dark: "#58a6f0" },
   { light: "#d9620a", dark: "#ff9248" },
@@ -41,7 +41,7 @@ export const EVENT_COLOURS: Readonly<Record<string, Colour>> = {
   "node-away": { light: "#8a2f6b", dark: "#e08ac0" },
 };
 
-/** Colour for kinds of events that only engines of users report. */
+/** The colour of event kinds that only third-party engines report. */
 export const UNKNOWN_EVENT: Colour = { light: "#59626c", dark: "#9aa4af" };
 
 const HOME_SLOTS: Readonly<Record<string, number>> = {
@@ -56,9 +56,9 @@ const HOME_SLOTS: Readonly<Record<string, number>> = {
 };
 
 /**
- * Assigns a slot of the palette to each subject, in order. The first subject of a known engine gets
- * the slot of that engine. Every other subject gets the first free slot that belongs to no engine,
- * then any free slot, then starts again at the first.
+ * Assigns a palette slot to each compared store, in order. The first store of a known engine gets
+ * that engine's reserved slot. Every other store gets the first free unreserved slot, or else any
+ * free slot. When none is free, slots are reused from the first.
  */
 export function assignSlots(engines: readonly string[]): number[] {
   const taken = new Set<number>();

@@ -1,5 +1,5 @@
-// Bar charts in the page: each store has a bar with its range over the runs, its value behind it,
-// and a diamond at the predicted value if there is one.
+// Draws bar charts and heat maps. In a bar chart, each store has a bar with its range over the
+// runs, its value at the end of the bar, and a diamond at the predicted value if there is one.
 
 import type { ChartData, ChartOptions, Scale } from "chart.js";
 import type { BarChart, ChartTheme, HeatChart, HeatMap } from "../chart-spec.ts";
@@ -40,7 +40,7 @@ export function barOptions(live: Live, theme: ChartTheme): ChartOptions<"bar"> {
     const expected = predicted === undefined ? "" : `, predicted ${text(predicted)}`;
     return text(value) + range + expected;
   };
-  // Chart.js gives labels half the width of the chart at most, and cuts off what is longer.
+  // Chart.js gives labels at most half the chart's width and clips the rest, so wrap them.
   function tickLines(this: Scale, index: number | string) {
     const charPx = 7;
     const charsMax = Math.max(12, Math.floor((0.45 * this.chart.width) / charPx));
@@ -52,7 +52,7 @@ export function barOptions(live: Live, theme: ChartTheme): ChartOptions<"bar"> {
     maintainAspectRatio: false,
     layout: { padding: { right: 8 } },
     scales: {
-      // Leaves room for the value behind the longest bar.
+      // Leave space for the value at the end of the longest bar.
       x: axis(theme, title, { min: 0, suggestedMax: highest * 1.12, ticks }),
       y: axis(theme, "", {
         grid: { display: false },
@@ -66,7 +66,7 @@ export function barOptions(live: Live, theme: ChartTheme): ChartOptions<"bar"> {
   };
 }
 
-/** Draws range, prediction and value of each bar. */
+/** Draws the range, prediction and value of each bar. */
 export function drawBarMarks(live: Live, theme: ChartTheme): void {
   const { bars, y: unit } = live.spec as BarChart;
   const { ctx, scales } = live.chart;
@@ -117,8 +117,8 @@ export function shownMap(live: Live): HeatMap {
 }
 
 /**
- * Heat maps in the  Chart.js has no such chart, so it draws only the axes, and the cells are
- * drawn by `drawHeat`. The data has no points, only a colour.
+ * Returns the Chart.js data of a heat map. Chart.js has no such chart type, so it draws only the
+ * axes, and `drawHeat` draws the cells. The dataset has a colour but no points.
  */
 export function heatData(theme: ChartTheme): ChartData<"line"> {
   return { datasets: [{ data: [], borderColor: theme.palette[0]! }] };
@@ -137,7 +137,7 @@ export function heatOptions(live: Live, theme: ChartTheme): ChartOptions<"line">
     animation: false,
     maintainAspectRatio: false,
     scales: {
-      x: axis(theme, "seconds since the start of the row", {
+      x: axis(theme, "seconds since the start of the run", {
         type: "linear",
         min: 0,
         max: edges[edges.length - 1],
@@ -159,7 +159,7 @@ export function drawHeat(live: Live, theme: ChartTheme): void {
   const { firstBand, bandsADecade } = live.spec as HeatChart;
   const { edges, columns } = shownMap(live);
   const { ctx, scales } = live.chart;
-  // Cells are rounded to whole pixels, which avoids seams between them.
+  // Round cell edges to integer pixels, which avoids seams between cells.
   const left = (edge: number) => Math.round(scales.x!.getPixelForValue(edge));
   const top = (band: number) =>
     Math.round(scales.y!.getPixelForValue(10 ** ((band + 1) / bandsADecade)));

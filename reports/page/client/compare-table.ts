@@ -1,5 +1,5 @@
-// The table of "Compare any two". The pairs are too many to be stored in the page, so the page
-// contains the modules of reports/analysis/ that compare them.
+// Builds the "Compare any two" table. There are too many pairs to precompute, so the page embeds
+// the comparison modules from reports/analysis/ and compares the selected pair on demand.
 
 import { type Comparison, compare } from "../../analysis/compare.ts";
 import { describeVerdict, formatInterval } from "../../analysis/comparison-text.ts";
@@ -10,7 +10,9 @@ import type { CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.
 import { figureText } from "./lines.ts";
 import type { Live } from "./page.ts";
 
-/** Returns the values of the two selected entries, their ratios and verdicts, below a head. */
+/**
+ * Returns a header row, then the values, ratio and verdict of the selected entries for each metric.
+ */
 export function compareLines(live: Live): string[][] {
   const spec = live.spec as CompareChart;
   const both = live.chosen.map((index) => spec.entries[index]!);
@@ -29,7 +31,7 @@ export function compareLines(live: Live): string[][] {
     asked!.filter((text) => !other!.includes(text)).join(", "),
     other!.filter((text) => !asked!.includes(text)).join(", "),
   ];
-  if (own.join("") !== "") lines.push(["Measured under", ...own, ABSENT, "not the same"]);
+  if (own.join("") !== "") lines.push(["Measured under", ...own, ABSENT, "conditions differ"]);
   if (first.result !== second.result) {
     const results = both.map(({ result }) => `result ${result + 1}`);
     lines.push(["Measured in", ...results, ABSENT, "not interleaved: the machine may differ"]);
@@ -51,13 +53,13 @@ function compareEntries(
   if (Math.min(readRuns(a).size, readRuns(b).size) < spec.runsMin) {
     // Too few runs cannot be paired by repeat, so this is the ratio of the values that are shown.
     const ratio = findMedian(readRuns(a)) / findMedian(readRuns(b));
-    return [formatDigits(ratio), `a verdict needs ${spec.runsMin} runs of each`];
+    return [formatDigits(ratio), `a verdict needs ${spec.runsMin} runs of each entry`];
   }
   if (unranked !== "") return [ABSENT, unranked];
   const options = { better: spec.metrics[metric]!.better };
   let comparison: Comparison;
   if (a.set === b.set) {
-    // The error rate is shared with the other pairs of the set, as in its verdict.
+    // As in the set's own verdict, the error rate is divided among all pairs of the set.
     const rivals = spec.entries.filter(({ set, isRun, metrics }) => {
       const [runs, unusable] = metrics[metric]!;
       return set === a.set && !isRun && runs.length > 0 && unusable === undefined;

@@ -1,4 +1,5 @@
-// A chart as Chart.js draws it, in the page and for files (../draw-charts.ts).
+// Builds the Chart.js configuration of a chart, both for the page and for exported files
+// (reports/files/draw-charts.ts).
 
 import type { ChartConfiguration, Plugin } from "chart.js";
 import type { ChartSpec, ChartTheme } from "../chart-spec.ts";
@@ -19,7 +20,7 @@ Chart.defaults.font.family = "system-ui, sans-serif";
 Chart.defaults.font.size = 12;
 Chart.Interaction.modes[LANES] = lanesOrPoints;
 
-/** The chart as it is shown at first. `configOf` completes it. */
+/** Returns the initial state of a chart. Its `chart` field is set by the plugin in `configOf`. */
 export function liveOf(spec: ChartSpec): Live {
   return {
     spec,
@@ -28,7 +29,7 @@ export function liveOf(spec: ChartSpec): Live {
   } as unknown as Live;
 }
 
-/** @param themeNow is asked whenever the chart is drawn */
+/** @param themeNow returns the current theme; it is called whenever the chart is drawn. */
 export function configOf(live: Live, themeNow: () => ChartTheme): ChartConfiguration {
   const { kind } = live.spec;
   const plugin: Plugin = {
@@ -51,7 +52,7 @@ export function configOf(live: Live, themeNow: () => ChartTheme): ChartConfigura
   return { ...contentOf(live, themeNow()), plugins: [plugin] };
 }
 
-/** Type, data and options of a chart for the current state of its controls. */
+/** Returns the type, data and options of a chart for the current state of its controls. */
 export function contentOf(live: Live, theme: ChartTheme): ChartConfiguration {
   const { kind } = live.spec;
   if (kind === "bars") {

@@ -1,8 +1,9 @@
-// Labels of bars, which the page and its script break alike.
+// Wraps bar labels. The page generator and the client script share this code, so that they agree on
+// the number of lines.
 
 import type { Bar } from "../chart-spec.ts";
 
-/** Breaks a label between words, and a word only where it alone is too long. */
+/** Wraps a label at spaces. A word is split only if it is longer than a line. */
 export function labelLines(label: string, charsMax: number): string[] {
   const lines: string[] = [];
   for (const word of label.split(" ")) {
@@ -18,7 +19,7 @@ export function labelLines(label: string, charsMax: number): string[] {
   return lines;
 }
 
-/** Returns the label of a bar, with the mark of an unusable value. */
+/** Returns the label of a bar, followed by the kind of problem if its value is unusable. */
 export function labelBar({ label, problem }: Bar): string {
   return problem === undefined ? label : `${label} (${problem.kind})`;
 }

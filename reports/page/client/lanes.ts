@@ -1,12 +1,13 @@
-// Events in the page: lanes under the plot of a chart over time, one per store and kind. A mark is
-// a band from begin to end, with the shape of its kind at the begin. Stalls and faults are also
-// shaded through the plot, since they explain its dips.
+// Draws events as lanes under a time-series chart, with one lane per store and kind of event. Each
+// event is a mark: a band from its start to its end, with a symbol for its kind at the start.
+// Stalls and faults are also shaded across the plot, since they explain its dips.
 //
 // Steps:
-//  1. `laneDataset` makes a dataset of each lane, whose points are the begins of events, and
-//     `laneScales` puts a second y axis under the first (Chart.js stacks axes of one name).
+//  1. `laneDataset` turns each lane into a dataset whose points are the event starts, and
+//     `laneScales` adds a second y axis under the first (Chart.js stacks axes with the same
+//     `stack`).
 //  2. `drawLanes` draws the bands before the points.
-//  3. In a lane the pointer selects the mark under it; in the plot, the nearest points.
+//  3. In a lane, the pointer selects the mark under it; in the plot, it selects the nearest points.
 
 import type { ChartDataset, ChartEvent, InteractionItem, Point, PointStyle, Scale } from "chart.js";
 import type { ChartTheme, Lane, LineChart } from "../chart-spec.ts";
@@ -36,7 +37,7 @@ function laneShape(kind: string): PointStyle {
   return Object.hasOwn(shapes, kind) ? shapes[kind]! : "cross";
 }
 
-/** Text of a tooltip: bytes in binary units, time, and what was worked on. */
+/** Returns the tooltip lines of a mark: its details, its size in binary units, and its timing. */
 export function markLines(lane: Lane, index: number): string[] {
   const [start, end, count, busyMs, bytes] = lane.marks.slice(5 * index, 5 * index + 5) as [
     number,
@@ -49,15 +50,15 @@ export function markLines(lane: Lane, index: number): string[] {
   let step = 0;
   while (step < 4 && bytes >= 1000 * 1024 ** step) step++;
   const size = bytes / 1024 ** step;
-  const lines = [count > 1 ? `${lane.label}, ${count} of them` : lane.label];
+  const lines = [count > 1 ? `${lane.label}, ${count} events` : lane.label];
   if (lane.details[index] !== "") lines.push(lane.details[index]!);
   if (bytes >= 0) lines.push(`${Number(size.toPrecision(3))} ${units[step]} read and written`);
-  lines.push(busyMs >= 0 ? `took ${Number(busyMs.toPrecision(3))} ms` : "was not over at the end");
+  lines.push(busyMs >= 0 ? `took ${Number(busyMs.toPrecision(3))} ms` : "still running at the end");
   lines.push(`from ${start.toFixed(3)} s to ${end.toFixed(3)} s`);
   return lines;
 }
 
-/** The events that a dataset draws; undefined for a line. */
+/** Returns the lane that a dataset draws, or undefined if the dataset is an ordinary line. */
 export function laneOf(dataset: object): Lane | undefined {
   return (dataset as { lane?: Lane }).lane;
 }
@@ -80,7 +81,7 @@ export function laneDataset(
     backgroundColor: colour,
     borderWidth: 0,
     pointStyle: laneShape(lane.kind),
-    // The triangle of a fault points down, towards what it hits.
+    // Point a fault's triangle downwards, to distinguish it from a flush.
     pointRotation: lane.kind === "fault" ? 180 : 0,
     pointRadius: 5,
     pointHoverRadius: 6,
@@ -90,7 +91,7 @@ export function laneDataset(
   };
 }
 
-/** The mark under the pointer, or the nearest one that begins within 8 pixels. */
+/** Returns the mark under the pointer, or else the nearest mark within 8 pixels. */
 function markAt(chart: Live["chart"], x: number, y: number): InteractionItem[] {
   const scale = chart.scales.lanes!;
   const wanted = scale.getValueForPixel(y);
@@ -115,7 +116,7 @@ function markAt(chart: Live["chart"], x: number, y: number): InteractionItem[] {
   return [{ element, datasetIndex, index: found }];
 }
 
-/** The nearest point of each line to the pointer, measured along x. */
+/** Returns the points that are horizontally nearest to the pointer, across all visible lines. */
 function pointsAt(chart: Live["chart"], x: number): InteractionItem[] {
   let items: InteractionItem[] = [];
   let nearest = Number.POSITIVE_INFINITY;
@@ -132,14 +133,14 @@ function pointsAt(chart: Live["chart"], x: number): InteractionItem[] {
   return items;
 }
 
-/** Width of a letter in the labels of lanes. */
+/** The width of one character in a lane label. */
 const LETTER_PX = 8.5;
 
-/** The y axis of the plot, and one for the lanes under it if there are any. */
+/** Returns the y axis of the plot, plus an axis for the lanes under it if there are any. */
 export function laneScales(live: Live, theme: ChartTheme, y: Axis): Record<string, Axis> {
   const lanes = shownLanes(live);
   if (lanes.length === 0) return { y };
-  // Chart.js gives each of the two axes a quarter of the width at most, and cuts off the rest.
+  // Chart.js gives each of the two axes at most a quarter of the width, and clips longer labels.
   function shortLabel(this: Scale, index: number | string) {
     const { label } = lanes[Number(index)]!;
     const charsMax = Math.min(26, Math.floor(this.chart.width / 4 / LETTER_PX));
@@ -163,10 +164,13 @@ export function laneScales(live: Live, theme: ChartTheme, y: Axis): Record<strin
   };
 }
 
-/** The name of `lanesOrPoints` in Chart.js, whose types have only its own ways to find points. */
+/**
+ * The name under which `lanesOrPoints` is registered as an interaction mode. The cast is needed
+ * because Chart.js's types allow only its built-in modes.
+ */
 export const LANES = "lanes" as "nearest";
 
-/** Finds what the tooltip of a chart with lanes describes. */
+/** Finds the items to show in the tooltip of a chart with lanes. */
 export function lanesOrPoints(chart: Live["chart"], { x, y }: ChartEvent): InteractionItem[] {
   const scale = chart.scales.lanes;
   const inLanes = scale !== undefined && y! >= scale.top && y! <= scale.bottom;

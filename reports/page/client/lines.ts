@@ -15,7 +15,7 @@ import { labelLines } from "./label-lines.ts";
 import { LANES, laneDataset, laneOf, laneScales, markLines, shownLanes } from "./lanes.ts";
 import { type Axis, Chart, type Live } from "./page.ts";
 
-/** Formats a figure as in the tables: three digits and a unit. */
+/** Formats a value as the tables do, with three significant digits and a unit. */
 export function figureText(value: number, y: string): string {
   const size = Math.abs(value);
   if (y === "percent") return `${Number(value.toPrecision(3))} %`;
@@ -36,22 +36,24 @@ export function figureText(value: number, y: string): string {
   return scaled.toFixed(places) + units[step];
 }
 
-/** Formats a figure for an axis, without trailing zeros. */
+/** Formats a value for an axis tick, without trailing zeros. */
 export function tickText(value: number, y: string): string {
   return figureText(value, y).replace(/\.0+(?= |$)|(\.\d*[1-9])0+(?= |$)/, "$1");
 }
 
-/** Label of an x value of a curve; empty between named places. */
+/**
+ * Formats an x value of a curve. If the axis has named values, positions between them get no label.
+ */
 function placeText({ places }: LineChart, x: number): string {
   return places === undefined ? tickText(x, "rate") : (places[x - 1] ?? "");
 }
 
-/** Label of a value of a sweep. */
+/** Formats an x value of a sweep. */
 export function sweptText({ xScale }: LineChart, x: number): string {
   return xScale!.texts[xScale!.ticks.indexOf(x)]!;
 }
 
-/** Lowest and highest repeat of a point; both undefined where there are none. */
+/** Returns the minimum and maximum over a point's repeats; both undefined if it has no range. */
 export function rangeOf({ ranges = [] }: ChartSeries, index: number): (number | undefined)[] {
   return [ranges[2 * index], ranges[2 * index + 1]];
 }
@@ -79,7 +81,7 @@ export function shownSeries(live: Live): ChartSeries[] {
   return (views[live.chosen.join(",")] ?? []).map((index) => series[index]!);
 }
 
-/** The unit of the figure that is shown. */
+/** Returns the unit of the metric that is currently shown. */
 export function unitOf({ spec, chosen }: Live): FigureUnit {
   const { units, y } = spec as LineChart;
   return units?.[chosen[0]!] ?? y;
@@ -138,7 +140,7 @@ export function axis(theme: ChartTheme, title: string | string[], more: Axis): A
 
 function xAxis(live: Live, theme: ChartTheme): Axis {
   if (live.spec.kind === "time") {
-    return axis(theme, "seconds since the start of the row", {
+    return axis(theme, "seconds since the start of the run", {
       type: "linear",
       min: 0,
       ticks: { color: theme.muted, maxRotation: 0 },
@@ -179,7 +181,7 @@ function xAxis(live: Live, theme: ChartTheme): Axis {
   });
 }
 
-/** Ticks stand at the values that were measured. */
+/** Builds the x axis of a sweep, with a tick at each measured value. */
 function sweptAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
   const { isLog, ticks, texts } = xScale!;
   const [first, last] = [ticks[0]!, ticks.at(-1)!];
@@ -200,24 +202,25 @@ function sweptAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
   });
 }
 
-/** Letters beside the plot of the lowest chart. */
+/** The number of characters of a y axis title that fit the height of the shortest chart. */
 const TITLE_CHARS = 22;
 
 function yAxis(live: Live, theme: ChartTheme): Axis {
   const spec = live.spec as LineChart;
   const unit = unitOf(live);
   const names = {
-    rate: "operations a second",
+    rate: "operations per second",
     nanoseconds: "latency",
     bytes: "bytes",
-    percent: "% of the operations",
+    percent: "% of operations",
     times: "",
     count: "",
   };
   const option = spec.units && spec.choices[0]!.options[live.chosen[0]!];
   const title = option === undefined ? names[unit] : labelLines(option, TITLE_CHARS);
-  // A log axis has a tick at every decade, and within a few decades also at 2 and 5 of each. If
-  // fewer than two of these are visible, it has as many others as fit.
+  // A log axis has a tick at every power of ten and, if it spans at most three decades, also at 2
+  // and 5 times each power. If fewer than two of those are visible, it keeps as many of the default
+  // ticks as fit.
   const thin = (scale: Scale) => {
     const decades = Math.log10(scale.max / scale.min);
     const leads = decades > 3 ? [1] : [1, 2, 5];
@@ -243,13 +246,13 @@ function yAxis(live: Live, theme: ChartTheme): Axis {
       high = Math.max(high, y);
     }
   }
-  // A figure of a sweep may exceed 100 %.
+  // A percentage in a sweep may exceed 100 %.
   const isShare = unit === "percent" && spec.kind !== "sweep";
   const range =
     live.yLog && high > 0
       ? { min: low / 1.25, max: high * 1.25, afterBuildTicks: thin }
       : { min: 0, suggestedMax: high, ...(isShare ? { max: 104 } : { grace: "4%" }) };
-  // Steps are round in binary units; those of Chart.js are round in decimal ones.
+  // Use a power of two as the step for bytes; Chart.js would choose a round decimal number.
   const stepSize = 2 ** Math.ceil(Math.log2(Math.max(1, high / 6)));
   return axis(theme, title, {
     type: live.yLog ? "logarithmic" : "linear",
@@ -259,15 +262,16 @@ function yAxis(live: Live, theme: ChartTheme): Axis {
       color: theme.muted,
       callback: (value) => tickText(Number(value), unit),
       maxTicksLimit: 12,
-      // Shares are drawn up to 104 %, where there must be no tick.
+      // A percentage axis extends to 104 %, which must not get a tick.
       includeBounds: unit !== "percent",
     },
   });
 }
 
 /**
- * Draws the dashes of lines in the legend, which Chart.js omits beside point styles. Lanes are
- * labelled at the axis, and the page has its own legend of kinds and shapes.
+ * Builds legend items that include each line's dash pattern, which Chart.js omits when point styles
+ * are used. Lanes are excluded: they are labelled on the axis, and the page has its own legend for
+ * them.
  */
 function legendLabels(chart: Live["chart"]): LegendItem[] {
   return Chart.defaults.plugins.legend.labels.generateLabels(chart).flatMap((item) => {
@@ -316,17 +320,17 @@ export function lineOptions(live: Live, theme: ChartTheme): ChartOptions<"line">
         },
       },
       tooltip: { callbacks: { title, label } },
-      // This decimation keeps peaks, unlike others. It works on a linear x axis only.
+      // Min-max decimation preserves peaks. It works only on a linear x axis.
       decimation: { enabled: spec.kind === "time", algorithm: "min-max" },
     },
   };
 }
 
 /**
- * The markers of a store: shapes distinguish lines without relying on colour. Crosses mark errors,
- * and diamonds the knee of a curve or a new level.
+ * Returns the point marker of a store. Shapes distinguish lines without relying on colour. There
+ * are five shapes, first filled and then hollow; with more than ten stores they are reused.
  *
- * There are five shapes, first filled, then hollow; more than ten stores reuse them.
+ * Separately, crosses mark errors, and large diamonds mark the knee of a curve or a change point.
  */
 function markerOf(slot: number): { style: PointStyle; rotation: number; isHollow: boolean } {
   const styles: PointStyle[] = ["circle", "triangle", "rect", "triangle", "rectRot"];
@@ -334,7 +338,7 @@ function markerOf(slot: number): { style: PointStyle; rotation: number; isHollow
   return { style: styles[slot % 5]!, rotation, isHollow: slot % 10 >= 5 };
 }
 
-/** The legend explains the crosses of unusable points, since an image has no caption. */
+/** Returns a legend label that explains any crosses, since an exported image has no caption. */
 function labelSeries({ label, problems = {} }: ChartSeries): string {
   const kinds = [...new Set(Object.values(problems).map(({ kind }) => kind))];
   return kinds.length === 0 ? label : `${label} (×: ${kinds.join(", ")})`;
@@ -345,7 +349,9 @@ function hasMarkers(lines: readonly ChartSeries[]): boolean {
   return new Set(lines.map(({ slot }) => slot).filter((slot) => slot >= 0)).size > 1;
 }
 
-/** The shapes of points; only a few points of each line get one. */
+/**
+ * Returns the point styles of a line. Except on curves and sweeps, only a few points get a marker.
+ */
 function pointShapes(line: ChartSeries, theme: ChartTheme, isCurve: boolean, isMarked: boolean) {
   const { slot, errorsAt = [], problems = {}, knee, changesAt = [] } = line;
   const marker = markerOf(slot);
@@ -409,7 +415,7 @@ export function drawLegendMarkers(live: Live, theme: ChartTheme): void {
   const { legend, ctx } = chart;
   const lines = shownSeries(live);
   if (legend === undefined || !hasMarkers(lines)) return;
-  // Chart.js does not document where the items are.
+  // `legendHitBoxes` is undocumented, but Chart.js has no public API for the item positions.
   const boxes = (legend as unknown as { legendHitBoxes: DOMRect[] }).legendHitBoxes;
   legend.legendItems!.forEach(({ datasetIndex }, index) => {
     const { slot } = lines[datasetIndex!]!;

@@ -1,4 +1,5 @@
-// What the scripts of the page share: Chart.js, and a chart with the state of its controls.
+// Definitions shared by the page's scripts: the Chart.js global, and a chart with the state of its
+// controls.
 
 import type * as ChartJs from "chart.js";
 import type * as helpers from "chart.js/helpers";
@@ -11,7 +12,7 @@ interface Library {
   };
 }
 
-/** The page loads it first, as a global. */
+/** Chart.js, which the page loads as a global before this script. */
 export const { Chart } = globalThis as unknown as Library;
 
 export interface Live {

@@ -1,7 +1,8 @@
-// The script of the page: it creates the charts from the embedded data, and updates them on changes
-// of theme, print and choices.
+// The page's main script. It creates the charts from the embedded data, and updates them when the
+// theme or a control changes, and for printing.
 //
-// `../page.ts` joins the files of this folder to one script, so that each name may exist only once.
+// `../page.ts` concatenates the files of this directory into one script, so their top-level names
+// must be distinct.
 
 import type { ChartSpec, ChartTheme, PageData } from "../chart-spec.ts";
 import { configOf, contentOf, liveOf } from "./drawing.ts";
@@ -60,7 +61,7 @@ function wireControls(live: Live): void {
   }
 }
 
-/** Draws the next chart that is not folded away; returns false if there is none. */
+/** Draws the next chart that is not in a collapsed panel. Returns false if there is none. */
 function drawNext(): boolean {
   const next = waiting.findIndex((spec) => {
     return !document.getElementById(spec.id)?.closest("details:not([open])");
@@ -88,7 +89,10 @@ function wireTheme(): void {
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", redrawAll);
 }
 
-/** Sets half the page width, since browsers announce printing before they lay out the paper. */
+/**
+ * Resizes a chart to half the paper width. Browsers fire `beforeprint` before the print layout
+ * exists, so the size is fixed.
+ */
 function sizeForPaper(live: Live): void {
   if (live.spec.kind === "bars") {
     live.chart.resize(470, live.chart.height);
@@ -117,7 +121,9 @@ function wirePrint(): void {
   addEventListener("afterprint", screen);
 }
 
-/** Draws what a panel has when it is opened, and opens the panel that a link leads to. */
+/**
+ * Draws a panel's charts when the panel is opened, and opens a panel when a link to it is clicked.
+ */
 function wirePanels(): void {
   for (const panel of document.querySelectorAll("details.panel")) {
     panel.addEventListener("toggle", drawOn);

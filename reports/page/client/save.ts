@@ -1,5 +1,5 @@
-// The button that saves a chart as one sees it: Chart.js draws it once more, on a canvas that
-// writes SVG, so that text stays text.
+// Implements the button that saves a chart as currently shown. Chart.js draws it again on a canvas
+// that produces SVG, so text is saved as text.
 
 import type { Live } from "./page.ts";
 
@@ -14,7 +14,7 @@ interface Svgcanvas {
   readonly Context: new (size: { width: number; height: number }) => SvgContext;
 }
 
-/** The parts of a chart that keep its context. Chart.js does not document them. */
+/** The undocumented Chart.js internals that hold a reference to the drawing context. */
 interface Drawing {
   ctx: CanvasRenderingContext2D;
   readonly boxes: { ctx: CanvasRenderingContext2D }[];

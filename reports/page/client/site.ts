@@ -1,7 +1,7 @@
-// The one script of a site: filters for the rows of its lists. The address holds what is chosen.
-// Without it the lists are whole.
+// The only script of a results site. It adds filters to the site's tables, and stores the selection
+// in the URL fragment. Without JavaScript, the tables show all rows.
 
-/** A cell stands for its first text, or for each name in bold; small print does not count. */
+/** Returns a cell's filter values: its bold names if it has any, otherwise its first text node. */
 function valuesOf(cell: HTMLTableCellElement): string[] {
   const names = [...cell.querySelectorAll("b")];
   const parts = names.length > 0 ? names : [cell.firstChild];
@@ -33,7 +33,7 @@ function addFilters(table: HTMLTableElement): void {
     const chosen = new URLSearchParams(location.hash.slice(1));
     for (const { select } of filters) {
       const value = chosen.get(select.name) ?? "";
-      // A link may name what this page does not have, and then shows nothing.
+      // A link may select a value that this page does not have. Add it, so that no rows match.
       if (![...select.options].some((each) => each.value === value)) select.add(new Option(value));
       select.value = value;
     }

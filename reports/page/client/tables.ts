@@ -1,5 +1,5 @@
-// The figures of a chart as a table, for readers who cannot see the chart. The page builds it from
-// the visible series when it is opened, so the file contains each figure only once.
+// Shows the data of a chart as a table, for readers who cannot see the chart. The table is built
+// from the visible series when it is opened, so the HTML file contains each value only once.
 
 import type { BarChart, ChartSeries, FigureUnit, LineChart } from "../chart-spec.ts";
 import { compareLines } from "./compare-table.ts";
@@ -7,10 +7,10 @@ import { labelBar } from "./label-lines.ts";
 import { figureText, rangeOf, unitOf } from "./lines.ts";
 import type { Live } from "./page.ts";
 
-/** Rows of cells. The first row is the head, and the first cell of each row is its title. */
+/** Rows of cells. The first row is the header, and the first cell of each row is its title. */
 type Lines = string[][];
 
-/** Fills the table of a chart if it is open. */
+/** Fills a chart's table if the table is open. */
 export function fillTable(live: Live): void {
   const place = document.getElementById(`${live.spec.id}-table`);
   if (place === null || place.parentElement!.matches("details:not([open])")) return;
@@ -60,7 +60,7 @@ function percentileLines(spec: LineChart, shown: readonly ChartSeries[]): Lines 
   return [["Percentile", ...shown.map(({ label }) => label)], ...lines, ["100 %", ...last]];
 }
 
-/** A row for each value of the setting. */
+/** Returns one row for each value of the swept setting. */
 function sweepLines(spec: LineChart, shown: readonly ChartSeries[], unit: FigureUnit): Lines {
   const cell = (line: ChartSeries, x: number) => {
     const index = line.points.findIndex((value, i) => i % 2 === 0 && value === x) / 2;
@@ -82,7 +82,7 @@ function pointLines(spec: LineChart, shown: readonly ChartSeries[]): Lines {
   const length = Math.max(0, ...shown.map(({ points }) => points.length / 2));
   const remarkOn = ({ warmupEnd = 0, knee, changesAt }: ChartSeries, index: number, x: number) => {
     if (isTime && x <= warmupEnd) return ", warm-up";
-    if (changesAt?.includes(index)) return ", new level";
+    if (changesAt?.includes(index)) return ", change point";
     return knee === index ? ", knee" : "";
   };
   const cell = (line: ChartSeries, index: number) => {
