@@ -7,42 +7,60 @@ import type { BenchContext, HostContext } from "./context.ts";
 import type { JournalPlan } from "./journal.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** The context of a method, from its preparation to the end of its benchmark. */
+/** The context of a benchmark method, from its preparation to the end of the benchmark. */
 export interface Session
   extends HostContext,
     Pick<BenchContext, "signal" | "emit" | "out" | "earlier"> {
-  /** A dry run only plans: it must not start servers, connect to any, or change folders. */
+  /**
+   * A dry run only plans: it must not start servers, connect to servers, or change directories on
+   * disk.
+   */
   readonly isDryRun: boolean;
-  /** Does nothing in a dry run, or if no run has a limit. Rejects where limits cannot be set. */
+  /**
+   * Obtains permission to set memory limits, and rejects if they cannot be set on this system. Does
+   * nothing in a dry run, or if no run has a limit.
+   */
   allowMemoryLimits(runs: readonly { readonly memoryBytes?: number | undefined }[]): Promise<void>;
-  /** Registers work for the end of the benchmark, however it ends. The latest runs first. */
+  /**
+   * Registers a cleanup that runs when the benchmark ends for any reason, in reverse order of
+   * registration.
+   */
   defer(release: () => void | Promise<void>): void;
 }
 
-/** Checks a spec and plans its benchmark. Rejects before anything is measured if it is wrong. */
+/**
+ * Validates a spec and plans its benchmark. An invalid spec is rejected before anything is
+ * measured.
+ */
 export type Method<Details> = (session: Session) => Promise<Benchmark<Details>>;
 
 export interface Benchmark<Details> {
-  /** The parent of the folders for data. The result describes its file system. */
+  /** The parent of the data directories. The result records its file system. */
   readonly dataParent: string;
   /** The spec in the form of an experiment file, with its defaults. The result records it. */
   readonly spec: NonNullable<ResultFacts["experiment"]>;
-  /** At least one entry for each engine, cache size and cluster. */
+  /** The engine configurations: at least one entry for each engine, cache size and cluster. */
   readonly engines: readonly EngineRun[];
-  /** Whether the result carries the code of the user's modules. Default: false. */
+  /** Whether the result includes the source of the user's modules. Default: false. */
   readonly withCode?: boolean | undefined;
-  /** The document of `--dry-run --json`. */
+  /** The document that `--dry-run --json` prints. */
   readonly plan: { readonly runs: readonly PlannedRun[]; readonly leftOut: readonly string[] };
-  /** Present if an interrupted benchmark can be continued in the same output folder. */
+  /** Present if an interrupted benchmark can be resumed in the same output directory. */
   readonly journal?: JournalPlan;
-  /** Describes the work that the journal lacks. */
+  /** Describes the remaining work, which is the work not yet recorded in the journal. */
   describe(scheduler: Scheduler): Promise<PlanDescription>;
-  /** Resolves with the rows so far after an interrupt, and after an error that came too late. */
+  /**
+   * Runs the benchmark. After an interrupt, or an error once some rows exist, resolves with the
+   * rows so far.
+   */
   measure(scheduler: Scheduler): Promise<Measurement<Details>>;
 }
 
 export interface PlanDescription {
-  /** 0 if the speed is unknown: the remaining time then follows from the progress alone. */
+  /**
+   * The estimated duration, or 0 if the speed is unknown. The remaining time is then extrapolated
+   * from the progress alone.
+   */
   readonly estimatedMs: number;
   /** The number of measured runs; absent if it depends on their results. */
   readonly runs?: number | undefined;
@@ -56,10 +74,10 @@ type MeasuredFacts = "kind" | "title" | "seed" | "config" | "skipped" | "rows" |
 
 export interface Measurement<Details>
   extends Pick<ResultFacts, MeasuredFacts | "choices" | "answer" | "claims"> {
-  /** Warnings beside those about the machine. */
+  /** Warnings in addition to those about the machine. */
   readonly warnings?: readonly string[];
-  /** The error that ended the benchmark early, except for an interrupt. */
+  /** The error that ended the benchmark early. Not set for an interrupt. */
   readonly failure?: unknown;
-  /** What the method has found beyond the result. */
+  /** Method-specific findings that are not part of the result. */
   readonly details: Details;
 }

@@ -1,13 +1,15 @@
-// How many stores a machine has room for at once, when they are measured side by side.
+// Estimates the machine's capacity for stores that are measured concurrently.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { freeBytesAt } from "../doctor/environment.ts";
 
-/** Compactions write a second copy before they remove the first. */
+/**
+ * Disk space needed per byte of data. Compactions write a second copy before removing the first.
+ */
 export const DISK_COPIES = 2.5;
-/** The page cache and the programs need the rest. */
+/** Fraction of the memory available to stores. The page cache and the programs need the rest. */
 const MEMORY_SHARE = 1 / 4;
 
 export function freeDiskBytes(dir: string): number {
@@ -18,7 +20,7 @@ export function existingFolder(dir: string): string {
   return fs.existsSync(dir) ? dir : existingFolder(path.dirname(path.resolve(dir)));
 }
 
-/** Bytes of data and caches that several stores may have together. */
+/** Returns the total bytes of data and caches that concurrent stores may use. */
 export function roomBytes(dir: string): number {
   return Math.min(os.totalmem() * MEMORY_SHARE, freeDiskBytes(dir) / DISK_COPIES);
 }

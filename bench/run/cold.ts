@@ -1,10 +1,10 @@
-// Makes the files of a closed store cold: no page of them is in memory, so that the next reads come
-// from the device.
+// Evicts the files of a closed store from the page cache, so that the next reads come from the
+// device.
 //
-//  1. All files are synced, since the system keeps pages that the device does not have.
-//  2. `dd` with `iflag=nocache count=0` copies nothing, and advises the system to forget the pages
-//     of the whole file (posix_fadvise(2)). Unlike /proc/sys/vm/drop_caches it needs no root.
-//  3. The system may do otherwise, so `fincore` counts the pages that are left.
+//  1. All files are synced, because the kernel does not evict dirty pages.
+//  2. `dd` with `iflag=nocache count=0` copies nothing, and advises the kernel to drop all pages of
+//     the file (posix_fadvise(2)). Unlike /proc/sys/vm/drop_caches, this does not require root.
+//  3. The kernel may ignore the advice, so `fincore` counts the pages that are still cached.
 
 import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -13,7 +13,7 @@ import { formatBytes } from "../../reports/text/format.ts";
 import { existingFolder } from "./capacity.ts";
 import { filesBelow, syncFiles } from "./data-files.ts";
 
-/** tmpfs and ramfs, as statfs(2) calls them: their files are nowhere but in memory. */
+/** The statfs(2) types of tmpfs and ramfs, whose files exist only in memory. */
 const IN_MEMORY = new Set([0x0102_1994, 0x8584_58f6]);
 
 type RunProgram = (program: string, words: readonly string[]) => SpawnSyncReturns<string>;
@@ -23,35 +23,36 @@ const runProgram: RunProgram = (program, words) => {
 };
 
 /**
- * Throws ENGINE_UNSUPPORTED if this system cannot drop files from the page cache, or if the files
- * of this folder are always in memory. Commands call it before they load anything.
+ * Throws ENGINE_UNSUPPORTED if this system cannot evict files from the page cache, or if `dir` is
+ * on an in-memory file system. Commands call this before they load any data.
  */
 export function checkCanBeCold(dir: string): void {
   const obstacle = findEvictionObstacle();
   if (obstacle !== undefined) {
     throw new EngineError(
       "ENGINE_UNSUPPORTED",
-      "--cold needs Linux and the dd of GNU coreutils to drop files from the page cache, " +
-        `but ${obstacle}; leave --cold out (\`cold\` in an experiment), or use such a system`,
+      "--cold requires Linux and GNU coreutils dd to drop files from the page cache, but " +
+        `${obstacle}; remove --cold (\`cold\` in an experiment), or run on such a system`,
     );
   }
   if (!IN_MEMORY.has(fs.statfsSync(existingFolder(dir)).type)) return;
   throw new EngineError(
     "ENGINE_UNSUPPORTED",
-    `a store in ${dir} cannot be cold, since this folder is in memory; name one on a disk`,
+    `cannot run with a cold cache: ${dir} is on an in-memory ` +
+      "file system; use a directory on a disk",
   );
 }
 
 /** Returns why this system cannot drop files from the page cache; undefined if it can. */
 function findEvictionObstacle(): string | undefined {
-  // macOS has no posix_fadvise(2), so another dd would not help. That of uutils even accepts the
-  // flag there and does nothing (https://github.com/uutils/coreutils/pull/4432).
+  // macOS has no posix_fadvise(2), so another dd would not help. The uutils dd even accepts the
+  // flag there and ignores it (https://github.com/uutils/coreutils/pull/4432).
   if (process.platform === "darwin") return "this is macOS";
   const failure = evict("/dev/null", runProgram);
   return failure === undefined ? undefined : `dd failed here (${failure})`;
 }
 
-/** Drops the pages of a file. Returns the first line of the error if that fails. */
+/** Evicts a file from the page cache. Returns the first line of the error if that fails. */
 function evict(file: string, run: RunProgram): string | undefined {
   const { status, error, stderr } = run("dd", [`if=${file}`, "iflag=nocache", "count=0"]);
   if (status === 0) return undefined;
@@ -60,9 +61,10 @@ function evict(file: string, run: RunProgram): string | undefined {
 }
 
 /**
- * Returns what a row says of it. Throws ENGINE_UNSUPPORTED where the system cannot do it.
+ * Evicts a store from the page cache and returns a note on the outcome for the row. Throws
+ * ENGINE_UNSUPPORTED if the system cannot evict files.
  *
- * @param dir folder of a store that is closed
+ * @param dir the directory of a closed store
  */
 export function makeCold(dir: string, run = runProgram, sync = syncFiles): string {
   sync(dir);
@@ -70,13 +72,16 @@ export function makeCold(dir: string, run = runProgram, sync = syncFiles): strin
   for (const file of files) {
     const why = evict(file, run);
     if (why === undefined) continue;
-    const cure = "install dd of GNU coreutils, or leave cold out";
-    throw new EngineError("ENGINE_UNSUPPORTED", `the store does not get cold: ${why}; ${cure}`);
+    const cure = "install GNU coreutils dd, or remove the cold option";
+    throw new EngineError(
+      "ENGINE_UNSUPPORTED",
+      `cannot drop the store from the page cache: ${why}; ${cure}`,
+    );
   }
   return coldText(files.length === 0 ? 0 : cachedBytes(files, run));
 }
 
-/** Bytes of these files in memory; undefined where nothing tells. */
+/** Returns how many bytes of the files are in the page cache, or undefined if `fincore` fails. */
 function cachedBytes(files: readonly string[], run: RunProgram): number | undefined {
   const words = ["--bytes", "--noheadings", "--output", "RES", "--", ...files];
   const { status, stdout } = run("fincore", words);
@@ -85,9 +90,10 @@ function cachedBytes(files: readonly string[], run: RunProgram): number | undefi
 }
 
 function coldText(leftBytes: number | undefined): string {
-  if (leftBytes === 0) return "cold: no page of its files was in memory before it was opened";
+  if (leftBytes === 0)
+    return "cold: none of the store's files were in the page cache when it was opened";
   if (leftBytes !== undefined) {
-    return `not quite cold: ${formatBytes(leftBytes)} of its files stayed in memory`;
+    return `partly cold: ${formatBytes(leftBytes)} of the store's files stayed in the page cache`;
   }
-  return "cold, if the system took the advice: only fincore of util-linux could tell";
+  return "cold (unverified): install fincore from util-linux to check the page cache";
 }

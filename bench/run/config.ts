@@ -4,7 +4,7 @@ import { formatBytes } from "../../reports/text/format.ts";
 import type { CompressionFigures } from "../../workloads/compression.ts";
 import type { ComparedStore } from "./suite.ts";
 
-/** Each setting, with a list of its values if it has several. */
+/** Merges several sets of settings. A setting whose value varies becomes a list of its values. */
 export function inCommon(all: readonly Record<string, unknown>[]): Record<string, unknown> {
   const names = new Set(all.flatMap((each) => Object.keys(each)));
   return Object.fromEntries(
@@ -19,7 +19,7 @@ export function oneOrAll(values: readonly unknown[]): unknown {
   return values.length === 1 ? values[0] : values;
 }
 
-/** The settings of clusters by store name; empty without any. */
+/** Returns the cluster settings by store name; empty if there are no clusters. */
 export function clusterConfig(
   stores: readonly Pick<ComparedStore, "name" | "cluster">[],
 ): Record<string, unknown> {

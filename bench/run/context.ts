@@ -1,4 +1,4 @@
-// What a benchmark takes from its caller, which is the command line, the library or a test.
+// The dependencies that a benchmark gets from its caller: the command line, the library or a test.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Result } from "../../reports/model/result.ts";
@@ -8,7 +8,7 @@ import type { WarningSink } from "../system/usage.ts";
 import type { Emit } from "./events.ts";
 import type { ExecuteTrial } from "./execute-trial.ts";
 
-/** The part of the context that executing a trial needs. */
+/** The part of the context that is needed to execute a trial. */
 export interface HostContext extends WarningSink {
   readonly clock: Clock;
   readonly timer: Timer;
@@ -24,10 +24,10 @@ export interface BenchContext extends Omit<HostContext, "warn"> {
   readonly onState?: ((state: LiveState) => void) | undefined;
   /** The arguments of a command that repeats the benchmark, which the result records. */
   readonly argv: readonly string[];
-  /** The folder for the journal and the report; without it, neither is written. */
+  /** The directory for the journal and the report. If it is not set, neither is written. */
   readonly out?: string | undefined;
   /** The result that this benchmark repeats. */
   readonly earlier?: Result | undefined;
-  /** Obtains the permission to create control groups, or rejects. */
+  /** Obtains permission to create cgroups, or rejects. */
   readonly allowMemoryLimits: () => Promise<void>;
 }

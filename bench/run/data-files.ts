@@ -1,16 +1,18 @@
-// The files of an engine as the system sees them.
+// Lists, syncs and measures the data files of an engine through the file system.
 
 import fs from "node:fs";
 import path from "node:path";
 
-/** The engine `null` has no folder. */
+/** Lists all files recursively. `dir` may not exist, because the `null` engine has no directory. */
 export function filesBelow(dir: string): string[] {
   if (!fs.existsSync(dir)) return [];
   const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
   return entries.filter((entry) => entry.isFile()).map((e) => path.join(e.parentPath, e.name));
 }
 
-/** Syncs all files, since the kernel would write them back at the expense of another engine. */
+/**
+ * Syncs all files, so that the kernel does not write them back while another engine is measured.
+ */
 export function syncFiles(dir: string): void {
   for (const file of filesBelow(dir)) {
     try {
@@ -18,7 +20,7 @@ export function syncFiles(dir: string): void {
       fs.fdatasyncSync(descriptor);
       fs.closeSync(descriptor);
     } catch {
-      // A compaction has removed the file since.
+      // A compaction removed the file after it was listed.
     }
   }
 }
@@ -26,7 +28,7 @@ export function syncFiles(dir: string): void {
 export function sizeOf(dir: string): number {
   let bytes = 0;
   for (const file of filesBelow(dir)) {
-    // A map of lmdb has holes, so its length says too much.
+    // Count allocated blocks: an lmdb map is a sparse file, so its length overstates its size.
     bytes += (fs.statSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
   }
   return bytes;

@@ -1,5 +1,5 @@
-// The benchmarks of RocksDB's db_bench, with the same names and semantics: a fill begins with an
-// empty store, and all others find what the benchmarks before them have left.
+// The benchmarks of RocksDB's db_bench, with the same names and semantics: a fill starts with an
+// empty store, and every other benchmark uses the data that the previous benchmarks left.
 
 import {
   DB_BENCHMARK_NAMES,
@@ -57,7 +57,7 @@ function optionsOf({ workload, ...settings }: SuiteSettings, place: number): DbB
   return { benchmark, records, operations, seed: seedAt(settings, place), valueBytes };
 }
 
-/** The random stream depends on the place, as reads must not repeat the order of a fill. */
+/** The seed depends on the benchmark's position, so that reads do not repeat a fill's key order. */
 function seedAt({ seed }: Pick<SuiteSettings, "seed">, place: number): number {
   return (seed + SEED_STEP * (place + 1)) % Number.MAX_SAFE_INTEGER;
 }
@@ -80,12 +80,12 @@ function notesOf(
   if (divisor > 1) {
     const keys = Math.max(1, Math.floor(records / divisor));
     notes.push(
-      `${operations} operations on ${keys} keys: ` +
-        `1/${divisor} of what was asked for, as in db_bench`,
+      `${operations} operations on ${keys} keys: 1/${divisor} of ` +
+        "the requested number, as in db_bench",
     );
   }
   if (synced && durability !== "sync") {
-    notes.push(`at durability sync; the run is at ${durability}`);
+    notes.push(`uses durability sync, although the run was configured with ${durability}`);
   }
   return notes;
 }

@@ -1,6 +1,7 @@
-// How long a plan takes. The rates of each target were measured on two slow cores with 16 clients;
-// a short trial says how fast the planned engines are here. Background work of large stores is not
-// in it, so the estimate is corrected while the plan runs (remaining-time.ts).
+// Estimates how long a plan takes. The default throughput of each target was measured on two slow
+// cores with 16 clients, and a short probe run measures the planned engines on this machine. The
+// estimate ignores the background work of large stores, so it is corrected while the plan runs
+// (remaining-time.ts).
 
 import type { Row } from "../../reports/model/result.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
@@ -33,14 +34,14 @@ const PACES: Readonly<Record<Exclude<TargetKind, "computed">, Pace>> = {
 const VIRTUAL_OPS_PER_CLIENT = 300;
 
 export interface EstimatedRun extends PlannedRun, Pick<ExperimentRun, "search"> {
-  /** Whether an earlier run of the same start has loaded the store. */
+  /** Whether an earlier run of the same trial has loaded the store. */
   readonly isLoaded?: boolean;
 }
 
-/** Operations per second of a run's engine, if it was tried. */
+/** Returns the operations per second of a run's engine, or undefined if it was not probed. */
 export type RateOf = (run: EstimatedRun) => number | undefined;
 
-/** @param virtualAtOnce number of concurrent runs in virtual time. */
+/** @param virtualAtOnce the number of virtual-time runs that execute concurrently. */
 export function estimateMs(
   runs: readonly EstimatedRun[],
   virtualAtOnce: number,
@@ -53,7 +54,7 @@ export function estimateMs(
   }, 0);
 }
 
-/** @param rate the operations per second of the engine, if it was tried */
+/** @param rate the engine's operations per second, if it was probed */
 export function estimatePhases(
   run: EstimatedRun,
   rate: number | undefined,
@@ -66,7 +67,7 @@ export function estimatePhases(
   const pace = (rate ?? opsPerSec) / Math.max(1, replicas);
   const asked = operations === 0 ? Number.POSITIVE_INFINITY : operations + warmupOperations;
   const offered = offeredPerSec(offer, clients);
-  // The speed of virtual time depends on the machine.
+  // A simulation takes as long as the machine needs to compute its operations.
   const measured =
     target === "sim"
       ? Math.min(asked, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) / pace
@@ -77,11 +78,11 @@ export function estimatePhases(
 
 const COMPUTING_MS = 300;
 const TOKEN_MS = 0.01;
-/** As many samples as a prediction takes by default. */
+/** Time for the default number of samples of a staleness prediction. */
 const SAMPLES_MS = 1000;
-/** Of each member, without lost messages. */
+/** Time to simulate one protocol period of one member, without message loss. */
 const PERIOD_MS = 0.05;
-/** Periods that it takes to stop a member and to start it again. */
+/** Number of protocol periods that it takes to stop a member and restart it. */
 const STOP_PERIODS = 15;
 
 function computingMs(computed: Computation): number {
@@ -94,28 +95,28 @@ function computingMs(computed: Computation): number {
   return COMPUTING_MS + members * (periods + stops * STOP_PERIODS) * PERIOD_MS;
 }
 
-// The trial
+// Probe runs
 
-/** A plan that takes less has no trial. */
+/** A plan with a shorter estimate is not probed. */
 const TRIED_FROM_MS = 30_000;
 const TRIALS_MAX = 10;
 const TRIAL_SECONDS = 0.2;
 const TRIAL_WARMUP = 5000;
-/** Few and small enough to be loaded in a moment, with a sync for each. */
+/** Limits that keep a probe's data small enough to load quickly, even with a sync per record. */
 const TRIAL_RECORDS = 200;
 const TRIAL_BYTES = 2 ** 20;
 
 interface TrialOptions {
-  /** Runs each engine in a process of its own, since one that is new may not survive it. */
+  /** Runs each engine in its own process, because an untested engine may crash. */
   readonly execute: ExecuteRun;
   readonly signal: AbortSignal;
-  /** Called before the first trial. */
+  /** Called before the first probe. */
   readonly onBegin?: () => void;
 }
 
 /**
- * Tries the engines of a plan for a moment, unless the plan is short. What was not tried is as fast
- * as another run of its engine.
+ * Measures the engines of a plan briefly, unless the plan is short. A run that was not probed is
+ * assumed to be as fast as another run of the same engine.
  */
 export async function tryRates(
   runs: readonly EstimatedRun[],
@@ -125,7 +126,7 @@ export async function tryRates(
   const rowsOfEngines = new Map<string, Row | undefined>();
   if (estimateMs(runs, 1, () => undefined) < TRIED_FROM_MS) return () => undefined;
   const engines = runs.filter(({ target, isLoaded, workload }) => {
-    // Those of db_bench share a trial at each durability.
+    // The db_bench benchmarks share one probe per durability level.
     return target === "engine" && (!isLoaded || workload.dbBench !== undefined);
   });
   if (engines.length > 0) trial.onBegin?.();
@@ -144,7 +145,7 @@ export async function tryRates(
   };
 }
 
-/** Half reads and half writes, whose latencies tell how long either takes alone. */
+/** Half reads and half writes, so that one probe gives the latency of both. */
 const MIXED = { name: "workloada", properties: { writeallfields: "true" } };
 
 function keyOf(run: PlannedRun): string {
@@ -156,11 +157,12 @@ function triedWorkload({ workload: { dbBench, ...workload } }: PlannedRun): RunW
   const fitting = Math.max(1, Math.floor(TRIAL_BYTES / Math.max(1, workload.valueBytes)));
   const sizes = { records: Math.min(TRIAL_RECORDS, fitting), operations: 0 };
   const length = { warmupOperations: TRIAL_WARMUP, seconds: TRIAL_SECONDS };
-  // A benchmark of db_bench may be no operations that go on for a while.
+  // Not every db_bench benchmark is a stream of operations that can run for a set time, so the
+  // probe uses a mixed workload instead.
   return { ...workload, ...sizes, ...length, ...(dbBench && MIXED) };
 }
 
-/** Undefined if it fails; the run itself will say why. */
+/** Returns undefined if the probe fails; the real run will report the error. */
 async function tryRun(
   { finds: _, ...run }: PlannedRun,
   { execute, signal }: TrialOptions,
@@ -171,7 +173,7 @@ async function tryRun(
 
 function rateOf({ workload }: PlannedRun, row: Row): number | undefined {
   const { operations, opsPerSec, warmup, perOperation, latencyNs } = row;
-  // The time of a slow engine is up before its warm-up has ended.
+  // A slow engine may use up the probe's time during the warm-up.
   const rate = operations > 0 ? opsPerSec : (1000 * warmup.operations) / warmup.ms;
   if (!(rate > 0)) return undefined;
   if (workload.dbBench === undefined || latencyNs === undefined) return rate;

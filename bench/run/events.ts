@@ -1,18 +1,20 @@
-// The events of a benchmark. Everything that the command line prints while it measures comes from
-// them, and `onEvent` of the library receives the same ones.
+// The events of a benchmark. The command line derives all its progress output from them, and the
+// library passes the same events to `onEvent`.
 
 import type { Row } from "../../reports/model/result.ts";
 import type { Progress } from "../measure/progress.ts";
 
-/** Later releases may add types of events, and fields. The wording of messages may change. */
+/** Later releases may add event types and fields. The wording of messages may change. */
 export type BenchEvent =
-  /** Something that the user should know, but that does not stop the benchmark. */
+  /** A problem that does not stop the benchmark. */
   | { readonly type: "warning"; readonly message: string }
-  /** A line about the plan, or about work that is left out. */
+  /** A line about the plan, or about work that is skipped. */
   | { readonly type: "info"; readonly message: string }
-  /** Measuring begins. The number of runs that are left is absent if the results decide it. */
+  /**
+   * Measuring begins. `runCount`, the number of remaining runs, is absent if it depends on results.
+   */
   | { readonly type: "plan"; readonly runCount?: number }
-  /** The time until the end of the whole benchmark. */
+  /** The estimated time until the whole benchmark ends. */
   | { readonly type: "estimate"; readonly remainingMs: number }
   /** A phase is the loading of a store, or a measured run. Several may be in progress at once. */
   | {
@@ -23,7 +25,9 @@ export type BenchEvent =
     }
   /** Sent about ten times a second. */
   | { readonly type: "phase-progress"; readonly phase: number; readonly progress: Progress }
-  /** A measured phase has a preliminary row, which may lack the names that the result gives it. */
+  /**
+   * A measured phase has a preliminary row, whose names may differ from those in the final result.
+   */
   | { readonly type: "phase-end"; readonly phase: number; readonly row?: Row }
   /** A run has ended, or was read from the journal of an interrupted benchmark. */
   | { readonly type: "row"; readonly row: Row }

@@ -1,11 +1,13 @@
-// Executes a start: one store on any target, and the runs on it, each to a row.
+// Executes a trial: a sequence of runs on one store, on any target. Each run produces one row.
 //
-//  1. The records are loaded without measuring, unless the store holds exactly those of the run.
-//     An engine whose folder stays is loaded in its first start only.
-//  2. For a cold run the store is closed, its files leave the memory, and it is opened anew.
-//  3. The workload runs, and faults are injected at their times.
-//  4. In a cluster, every written key is then read at ALL: a write that no replica has is lost.
-//  5. The row contains the measured staleness and the prediction of the model.
+//  1. The records are loaded without measuring, unless the store already holds exactly the run's
+//     records. An engine with a persistent directory is loaded only in its first trial.
+//  2. For a cold run the store is closed, its files are evicted from the page cache, and it is
+//     reopened.
+//  3. The workload runs, and faults are injected at their scheduled times.
+//  4. In a cluster, every written key is then read at level ALL. A write that no replica has is
+//     lost.
+//  5. The row records the measured staleness and the model's prediction.
 
 import assert from "node:assert";
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
@@ -71,13 +73,14 @@ export interface RunObserver {
   readonly onState?: ((state: LiveState) => void) | undefined;
   /** Collects the store's events for the row; without it, the row has none. */
   readonly watch?: Watch;
-  /** Receives all requests to a cluster and their answers, for checkers. */
+  /** Receives all requests to a cluster and their responses, for checkers. */
   readonly onHistory?: (events: readonly HistoryEvent[]) => void;
   /** Called before and after the measured part; see `Settle`. */
   readonly settle?: Settle;
   /**
-   * Called after each run of a sample. What the engine did after the run is only here, and in no
-   * row, since it may belong to several.
+   * Called after each run of a sample trial (see `isSample` in `PlannedStart`). The engine's
+   * background work after the run is reported only here and not in a row, because several runs may
+   * have caused it.
    */
   readonly onKept?: (account: StoreAccount) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
@@ -86,34 +89,34 @@ export interface RunObserver {
   readonly status?: RunOptions["status"] | undefined;
 }
 
-/** Changes that the runs of a start have made to their store, warm-ups included. */
+/** The changes that the runs of a trial have made to their store, including the warm-ups. */
 export interface StoreAccount extends RecordChanges {
   /** Time that it took to open the store. */
   readonly openMs: number;
   readonly writes: number;
-  /** What the store did after the last run; absent if nothing was left for it to do. */
+  /** The store's background work after the last run; absent if there was none. */
   readonly settling?: Settling | undefined;
-  /** The most that it had yet to compact after a wait for it. */
+  /** The largest compaction debt that remained after waiting for compactions. */
   readonly leftBytes: number;
 }
 
 /** Resolves to a partial row when the signal of the observer is aborted. */
 export type ExecuteRun = (run: PlannedRun, observer: RunObserver) => Promise<Row>;
 
-/** Environment of a run in real time. */
+/** The environment of a run in real time, as opposed to virtual time. */
 interface RealTime extends Pick<RunTargetParts, "agents" | "threads" | "credentials" | "tls"> {
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Parent of the temporary folder for data. */
+  /** The parent of the temporary data directory. */
   readonly dataParent: string;
-  /** Whether faults may be commands of the user; the default is false. */
+  /** Whether faults may run user-supplied commands. Default: false. */
   readonly allowsCommands?: boolean;
 }
 
 const REST_NS = 1e9;
 const LOADING_CLIENTS = 64;
 
-/** Those of clusters and servers load when they are asked for; threads in virtual time never do. */
+/** Cluster and server targets are imported lazily, so virtual-time threads never load them. */
 const TARGETS = {
   engine: engineTarget,
   process: async (parts) => (await import("../targets/cluster-target.ts")).inProcessTarget(parts),
@@ -122,16 +125,16 @@ const TARGETS = {
   store: async (parts) => (await import("../targets/store-target.ts")).storeTarget(parts),
 } as const satisfies Partial<Record<TargetKind, (parts: RunTargetParts) => Promise<RunTarget>>>;
 
-/** Works as `executeStart`, wherever the store is. */
+/** Executes a trial like `executeStart`, in whichever process or thread the store runs. */
 export type ExecuteStart = (
   start: PlannedStart,
   observer: RunObserver,
 ) => AsyncGenerator<Row, void, undefined>;
 
 /**
- * Executes a start in real time. Yields a row for each run; when the signal is aborted, that of the
- * current one is partial, and the last. Rejects with EngineError, ClusterError, StoreError or
- * WorkloadError.
+ * Executes a trial in real time and yields one row per run. If the signal is aborted, the current
+ * run yields a partial row and no further run starts. Rejects with EngineError, ClusterError,
+ * StoreError or WorkloadError.
  */
 export async function* executeStart(
   { rehearsal = [], ...start }: PlannedStart,
@@ -140,7 +143,8 @@ export async function* executeStart(
 ): AsyncGenerator<Row, void, undefined> {
   const { signal } = observer;
   const small = { runs: rehearsal };
-  // Their code is compiled in the rehearsal too.
+  // The rehearsal (unmeasured runs that warm up the JIT compiler) uses the same generator threads,
+  // so that their code is compiled too.
   const threads = new GeneratorThreads();
   try {
     for await (const _row of executeRuns(
@@ -170,7 +174,10 @@ async function* executeRuns(
       const run = left[0]!;
       if (folder !== undefined) openStore(folder, isSample);
       const kind = run.target;
-      assert(kind !== "sim" && kind !== "computed", "threads without a clock execute these");
+      assert(
+        kind !== "sim" && kind !== "computed",
+        "simulated and computed runs must execute in a virtual-time thread",
+      );
       const parts = {
         run,
         kept: folder,
@@ -194,7 +201,8 @@ async function* executeRuns(
       const ended = yield* executeOnOneFilling(target, left, { ...observer, watch }, how);
       if (folder !== undefined) closeStore(folder);
       left = signal.aborted ? [] : left.slice(ended);
-      // A fill that is measured would leave other records than those of any load.
+      // A measured fill must not use the kept store, because it leaves different records than a
+      // load does.
       folder &&= left[0]?.finds === "empty" ? undefined : { dir: folder.dir };
     }
   } finally {
@@ -202,13 +210,13 @@ async function* executeRuns(
   }
 }
 
-/** Executes a run on a target that exists, as in virtual time (worker/run-thread.ts). */
+/** Executes a run on an existing target, as is needed in virtual time (worker/run-thread.ts). */
 export function executeOn(target: RunTarget, run: PlannedRun, observer: RunObserver): Promise<Row> {
   const execute = () => onlyRow(executeOnOneFilling(target, [run], observer));
   return target.live?.(execute) ?? execute();
 }
 
-/** Resolves when the start is over. */
+/** Waits for a single-run trial to finish and returns its row. */
 export async function onlyRow(rows: AsyncIterable<Row>): Promise<Row> {
   let only: Row | undefined;
   for await (const row of rows) only = row;
@@ -216,8 +224,8 @@ export async function onlyRow(rows: AsyncIterable<Row>): Promise<Row> {
 }
 
 /**
- * Yields the rows of all runs up to one that has to find other records, and returns their number.
- * Closes the store.
+ * Executes runs on one loaded data set, stopping before the first run that needs different records.
+ * Yields their rows, returns their number, and closes the store.
  */
 export async function* executeOnOneFilling(
   target: RunTarget,
@@ -241,7 +249,7 @@ export async function* executeOnOneFilling(
     }
     return runs.length;
   } catch (error) {
-    // It is the cause of all others.
+    // Report an exceeded memory limit first, because it is the cause of any other error.
     target.checkMemory?.();
     throw error;
   } finally {
@@ -249,7 +257,7 @@ export async function* executeOnOneFilling(
   }
 }
 
-/** Facts about a run that its row has beside the figures. */
+/** Information for a run's row in addition to the measured values. */
 interface Around {
   readonly statsBefore: EngineStats;
   readonly settling?: Settling | undefined;
@@ -257,7 +265,10 @@ interface Around {
   readonly seen: Staleness | undefined;
 }
 
-/** The row without what its plan says of it, for results whose rows have that in common. */
+/**
+ * Removes the target, engine settings and availability from a row, for results in which all rows
+ * share the same plan.
+ */
 export function withoutPlan({
   target: _target,
   engineSettings: _settings,
@@ -267,12 +278,12 @@ export function withoutPlan({
   return row;
 }
 
-/** The account of the store, which each run adds to. */
+/** The state of the store that the runs of a trial share and update. */
 interface OnStore {
   readonly account: { -readonly [Key in keyof StoreAccount]: StoreAccount[Key] };
   readonly kept: KeptFolder | undefined;
   readonly isSample: boolean;
-  /** Bytes of keys and values that were loaded; absent for those of an earlier start. */
+  /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
 }
 
@@ -284,9 +295,9 @@ class Execution {
   readonly #workload: Workload;
   readonly #history: HistoryLog;
   readonly #on: OnStore;
-  /** Those of the warm-up, which go on with the measured part. */
+  /** The clients created for the warm-up, which the measured part continues to use. */
   #clients: readonly WorkloadClient[] | undefined;
-  /** What happened to the store before, for the row. */
+  /** Notes for the row on what happened to the store before the run. */
   readonly #notes: string[] = [];
   /** The fatal error that ended the run, if its row is kept. */
   failure: unknown;
@@ -298,19 +309,24 @@ class Execution {
     this.#on = on;
     this.#shared = sharedWorkloadOf(run, target.judged?.oracle.centres, on.account);
     this.#workload = makeWorkload(this.#shared);
-    // Whoever asked for the history gets all of it.
+    // A caller that requests the history gets all events, without a limit.
     const eventsMax = observer.onHistory === undefined ? EVENTS_MAX : undefined;
     this.#history = new HistoryLog(target.clock, eventsMax);
   }
 
-  /** @param held the records that the run before it has left */
+  /**
+   * Returns whether this run can reuse the store of the previous run.
+   * @param held identifies the records that the previous run left in the store
+   */
   canFollow(held: string | undefined): boolean {
     const { finds = "filled" } = this.#run;
     if (finds === "filled") return held === this.#records;
     return finds === "as-left" && held !== undefined;
   }
 
-  /** Names the records in the store after the run; undefined if others cannot use them. */
+  /**
+   * Identifies the records in the store after the run; undefined if later runs cannot reuse them.
+   */
   leaves({ cutShortOf }: Row): string | undefined {
     const { finds = "filled" } = this.#run;
     const { kinds } = this.#workload;
@@ -319,11 +335,14 @@ class Execution {
       empty: () => cutShortOf === undefined && writesAll(this.#workload),
       "as-left": () => true,
     };
-    // Judges need to see how the records were written.
+    // A store with consistency checks is never reused: the checker must see the initial writes.
     return isUsable[finds]() && this.#target.judged === undefined ? this.#records : undefined;
   }
 
-  /** Names the records of the workload. Some stores need an index for those that are scanned. */
+  /**
+   * Identifies the workload's records. Scans make a different data set, because some stores need an
+   * index for them.
+   */
   get #records(): string {
     const { dataSet, kinds } = this.#workload;
     const isIndexed = this.#run.target === "store" && kinds.includes(OperationKind.scan);
@@ -345,7 +364,10 @@ class Execution {
     progress.end(undefined);
   }
 
-  /** @param next the run after it, which may want to find compactions under way */
+  /**
+   * Executes the run and returns its row.
+   * @param next the following run, which may need to start with compactions still in progress
+   */
   async toRow(next: PlannedRun | undefined): Promise<Row> {
     const { progress, onHistory, settle } = this.#observer;
     const { judged, clock } = this.#target;
@@ -366,7 +388,7 @@ class Execution {
     const outcome = await this.#measure(store);
     this.failure = outcome.failure;
     this.#target.checkMemory?.();
-    // A run that failed by itself has a partial row, which says why.
+    // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
     const settling = await settle?.(store, next?.isUnsettled);
     await this.#target.recovered?.();
@@ -382,14 +404,17 @@ class Execution {
     return row;
   }
 
-  /** Opens the store anew for a cold run, once no compaction reads and writes its files. */
+  /**
+   * For a cold run, closes the store so that no compaction touches its files, evicts them from the
+   * page cache, and reopens it.
+   */
   async #cooled(opened: MeasuredStore): Promise<MeasuredStore> {
     if (!this.#isCold) return opened;
     this.#notes.push(makeCold(await this.#target.shut!()));
     return this.#target.open(this.#run.durability);
   }
 
-  /** An empty store has nothing to read. */
+  /** A run on an empty store is never cold, because there is nothing to read. */
   get #isCold(): boolean {
     return this.#run.cold === true && this.#run.finds !== "empty";
   }
@@ -410,7 +435,7 @@ class Execution {
     return this.#run.isLoad === true ? "load" : this.#workload.name;
   }
 
-  /** Waits until writes have reached the replicas beyond W. */
+  /** Waits for writes to reach the replicas that were not part of the write quorum. */
   #rest(): Promise<void> {
     return new Promise((resolve) => this.#target.timer.after(REST_NS, resolve));
   }
@@ -418,10 +443,11 @@ class Execution {
   /** Loads the records without measuring. */
   async #fill(store: MeasuredStore): Promise<void> {
     const { target } = this.#run;
-    // Servers take the writes of many clients together, and one client would wait for each.
+    // Load servers with many clients: they batch concurrent writes, whereas a single client would
+    // wait for each write.
     const clients = Math.max(this.#run.clients, target === "store" ? LOADING_CLIENTS : 0);
     const phase = this.#phase(store);
-    // So an engine has the same files, however many clients are measured.
+    // Load engines in batches, so that their files do not depend on the number of measured clients.
     if (target === "engine") {
       this.#on.loadedBytes = await loadInBatches({ ...phase, engine: store as Engine });
       return;
@@ -435,12 +461,12 @@ class Execution {
       clients,
       offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
-      // An earlier run may have left its records, with the stamps of its stale reads.
+      // An earlier run may have left records that still carry its staleness-check stamps.
       replaces: target === "remote",
     });
   }
 
-  /** Warms up for the time that the run says, if it does. */
+  /** Runs the time-based warm-up, if the run has one. */
   async #warmUp(store: MeasuredStore): Promise<void> {
     const { warmupSeconds = 0 } = this.#run.workload;
     if (warmupSeconds === 0) return;
@@ -470,13 +496,13 @@ class Execution {
       ...(spin && { spin }),
       ...(status && { status }),
     };
-    // Only engines have other shapes, or several generators.
+    // Only engines support special benchmark shapes (shapes.ts) or several load generators.
     const engineRun = run as unknown as RunOptions;
     const outcome: Measured = await (measureShape(engineRun, workload) ??
       this.#target.measure?.(engineRun, this.#shared, this.#run) ??
       runPhase(run));
     const { account } = this.#on;
-    // Later inserts replace those behind a gap.
+    // Count only consecutive inserts: later runs insert the keys after a gap again.
     account.inserted += outcome.insertedInARow ?? countOf(outcome, ["INSERT"]);
     account.deleted += countOf(outcome, ["DELETE"]);
     account.writes += countOf(outcome, WRITES);
@@ -493,7 +519,8 @@ class Execution {
       clock,
       timer,
       signal,
-      // db_bench asks for keys that were never written, and others for those that were deleted.
+      // A missing key is expected if the workload reads keys that were never written (db_bench,
+      // some traces) or that may have been deleted.
       notFoundFails:
         this.#run.workload.dbBench === undefined &&
         !kinds.includes(OperationKind.delete) &&
@@ -513,22 +540,23 @@ class Execution {
   ): Row {
     const { repeat, workload, clients, target, faults, engineSettings } = this.#run;
     const { cacheBytes, memoryBytes } = this.#run;
-    // A trace has sizes of its own.
+    // A trace defines its own value sizes.
     const isTrace = workload.trace !== undefined;
     const valueBytes = isTrace ? this.#workload.recordBytesMax : workload.valueBytes;
     const { module, durability = this.#run.durability } = this.#target;
     const notes = [...(module.notes ?? []), ...(this.#run.notes ?? []), ...this.#notes];
     if (workload.dbBench !== undefined) notes.push(...foundNotes(this.#workload, outcome));
     if (this.#workload instanceof TraceWorkload) notes.push(...this.#workload.notes);
-    if (unread > 0) notes.push(`${unread} keys could not be read when all was over`);
+    if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
     if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
-      const why = "nodes send each other everything through ringbench, which can cut it off";
-      notes.push(`all of it is slower than without a partition: ${why}`);
+      const why =
+        "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
+      notes.push(`the whole run is slower than one without a partition fault: ${why}`);
     }
     const told = toldFaults(faults);
     const lastedMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
     for (const fault of told.filter(({ atMs }) => atMs > lastedMs)) {
-      notes.push(`the run was over before ${faultText(fault)}`);
+      notes.push(`the run ended before this fault was injected: ${faultText(fault)}`);
     }
     const row = makeRow(
       {
@@ -580,7 +608,7 @@ class Execution {
     return Object.keys(all).length === 0 ? {} : { conditions: all };
   }
 
-  /** What was loaded, if the runs have neither added nor removed records. */
+  /** The size of the loaded data, if the runs have neither added nor removed records. */
   get #dataBytes(): Pick<Row, "dataBytes"> {
     const { loadedBytes, account } = this.#on;
     const isSame = account.inserted + account.deleted === 0;
@@ -598,7 +626,10 @@ class Execution {
   }
 }
 
-/** A database or a running cluster has no engine of the user, whatever the run's default is. */
+/**
+ * Returns whether the run uses a user-supplied engine. A database or an existing cluster never
+ * does, whatever the run's default engine is.
+ */
 function isExternal({ target, engine }: PlannedRun): boolean {
   return target !== "store" && target !== "remote" && !engineNames().includes(engine);
 }
@@ -612,7 +643,10 @@ function insertRetryOf({ insertRetry, seed }: PlannedRun): { readonly insertRetr
   return { insertRetry: { limit, keepGoing, delayNs } };
 }
 
-/** A workload may have fewer operations than were asked for, which also shortens the warm-up. */
+/**
+ * Splits the operations between warm-up and measurement. A workload may have fewer operations than
+ * requested, which shortens both in proportion.
+ */
 function sharesOf(
   { operations, warmupOperations, dbBench, core }: RunWorkload,
   { operationCount }: Workload,

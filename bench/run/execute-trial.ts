@@ -1,5 +1,5 @@
-// Executes a trial where it belongs: an engine in a process of its own, a cluster in real time on
-// this thread, and a run that needs no real clock on a thread that has none.
+// Chooses where a trial executes: an engine in its own process, a real-time cluster on this thread,
+// and a simulated or computed run on a worker thread without a real clock.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
@@ -15,7 +15,7 @@ import { WorkThread } from "./worker/work-thread.ts";
 
 /** The agents that send the load, and the credentials for a running cluster. */
 export interface LoadSource extends Pick<RunTargetParts, "agents" | "credentials" | "tls"> {
-  /** Whether faults may be commands of the user, which run in this process and never in agents. */
+  /** Whether faults may run user-supplied commands. They run in this process, never in agents. */
   readonly allowsCommands?: boolean;
 }
 
@@ -57,7 +57,7 @@ async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<
     thread.release();
     return row;
   } catch (error) {
-    // The thread may have ended, or still contain state of the failed run.
+    // The thread may have exited, or may still hold state from the failed run.
     await thread.close();
     throw error;
   }

@@ -10,20 +10,23 @@ import type { KeptStores } from "./kept-stores.ts";
 import { Turns } from "./worker/time-slices.ts";
 
 export interface ExecutorOptions {
-  /** The parent of the temporary folders for data. */
+  /** The parent of the temporary data directories. */
   readonly dataParent: string;
   /** Determines the order of time slices. Default: 0. */
   readonly seed?: number;
   readonly source?: LoadSource | undefined;
-  /** The stores of engines that outlast the benchmark. Default: none. */
+  /** The engine stores that are kept after the benchmark for reuse. Default: none. */
   readonly stores?: KeptStores | undefined;
-  /** Returns the memory limit that a store has in all its trials. Default: one for each trial. */
+  /**
+   * Returns the memory-limit cgroup that all trials of a store share. Default: a new cgroup per
+   * trial.
+   */
   readonly findGroup?: (trial: PlannedStart) => MemoryGroup | undefined;
-  /** After this time the process of an engine is killed, and its trial fails. Default: no limit. */
+  /** After this time an engine's process is killed and its trial fails. Default: no limit. */
   readonly limitMs?: number;
 }
 
-/** Trials that are executed concurrently by one executor never run at the same moment. */
+/** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
 export function createExecutor(context: HostContext, options: ExecutorOptions): ExecuteStart {
   const { clock, timer, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, ...shared } = options;
@@ -38,7 +41,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   };
 }
 
-/** Works as `createExecutor`, for trials of a single run. */
+/** Like `createExecutor`, but for trials with a single run. */
 export function createRunExecutor(context: HostContext, options: ExecutorOptions): ExecuteRun {
   const execute = createExecutor(context, options);
   return (run, observer) => {
@@ -49,7 +52,10 @@ export function createRunExecutor(context: HostContext, options: ExecutorOptions
 
 const REHEARSED_OPERATIONS_MAX = 20_000;
 
-/** A cold store is not warmed up, but V8 still has to compile the code. */
+/**
+ * Plans a small unmeasured run, because a cold run has no warm-up but V8 still has to compile the
+ * code.
+ */
 function planRehearsal({ cold: _, ...run }: PlannedRun): PlannedRun {
   const count = Math.min(run.workload.records, REHEARSED_OPERATIONS_MAX);
   const workload = { ...run.workload, records: count, operations: count, seconds: 0.2 };

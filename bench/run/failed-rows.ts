@@ -8,7 +8,7 @@ export function describeFailedRows({ rows }: Result): string | undefined {
   if (failed.length > 0) {
     const { engine, benchmark, failure } = failed[0]!;
     const count = `${failed.length} of ${rows.length}`;
-    return `${count} runs failed, first ${engine} ${benchmark}: ${failure}`;
+    return `${count} runs failed; first failure: ${engine} ${benchmark}: ${failure}`;
   }
   const cut = rows.find((row) => row.partial);
   if (cut !== undefined) {
@@ -19,6 +19,6 @@ export function describeFailedRows({ rows }: Result): string | undefined {
   if (withErrors.length === 0) return undefined;
   const errors = withErrors.reduce((sum, row) => sum + row.errors, 0);
   const { engine, benchmark, errorSamples } = withErrors[0]!;
-  const sample = errorSamples?.[0] ?? "values that were read were not those that were written";
-  return `${errors} operations failed, first in ${engine} ${benchmark}: ${sample}`;
+  const sample = errorSamples?.[0] ?? "the values read did not match the values written";
+  return `${errors} operations failed; first failure: ${engine} ${benchmark}: ${sample}`;
 }

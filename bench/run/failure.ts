@@ -1,4 +1,4 @@
-// Converts an error to a stable code, an exit code and a message of one line.
+// Converts an error to a stable error code, an exit code and a one-line message.
 
 import { HistoryError } from "../../cluster/checking/history.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
@@ -45,8 +45,9 @@ const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
 type OtherError = InvalidRowError | LatencyFileError | StrayCallError;
 
 /**
- * Errors of modules that take long to load and that most commands do not need. They are known by
- * their codes, since this file is part of every start.
+ * Exit codes for the errors of modules that are slow to load and that most commands do not need.
+ * These errors are recognised by code rather than by class, because every command imports this
+ * file.
  */
 const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError["code"], Exit>> = {
   MEASUREMENT_INVALID: Exit.failed,
@@ -80,9 +81,9 @@ const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError
 
 export interface Failure {
   readonly exit: Exit;
-  /** The stable code of the error: `USAGE` for wrong input, and `FAILED` if it has none. */
+  /** The stable error code: `USAGE` for invalid input, and `FAILED` if the error has no code. */
   readonly code: string;
-  /** One line without the program's name. */
+  /** The one-line message, without the program's name. */
   readonly line: string;
 }
 
@@ -92,7 +93,7 @@ export class ToldFailure extends Error {
 
   constructor(failure: Failure) {
     super(failure.line);
-    this.name = "ToldFailure";
+    this.name = "ForwardedFailure";
     this.failure = failure;
   }
 }
@@ -111,7 +112,7 @@ export function failureOf(error: unknown): Failure {
   return { exit, code, line: error instanceof EngineError ? engineLine(error) : codedLine(coded) };
 }
 
-/** Undefined for an error that has no stable code. */
+/** Returns undefined for an error that has no stable code. */
 function findExitCode(error: unknown): Exit | undefined {
   const usageIf = (isUsage: boolean) => (isUsage ? Exit.usage : Exit.failed);
   if (error instanceof WorkloadError) return usageIf(!WORKLOAD_FAILURES.has(error.code));
@@ -134,7 +135,7 @@ function codedLine(error: CodedError): string {
   return oneLine(`${error.code}: ${error.message}`);
 }
 
-/** Code, file and offset, each once, and the message. */
+/** Formats the code and message, adding the file and offset unless the message contains them. */
 function engineLine(error: EngineError): string {
   const file = error.file === undefined || error.message.includes(error.file) ? "" : error.file;
   const offset = error.offset === undefined ? "" : `offset ${error.offset}`;
@@ -145,8 +146,8 @@ function engineLine(error: EngineError): string {
 }
 
 /**
- * The position at which code failed: for a syntax error the file and line that Node prints before
- * the stack, otherwise the first line of the stack outside Node. Empty when unknown.
+ * Returns the source location of an error: for a syntax error, the file and line that Node prints
+ * before the stack trace, and otherwise the first stack frame outside Node. Empty if unknown.
  */
 function codePlace(error: unknown): string {
   if (!(error instanceof Error) || error.stack === undefined) return "";

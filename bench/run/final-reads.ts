@@ -1,5 +1,5 @@
-// After a run, reads every written key from all replicas that answer, which distinguishes lost
-// writes from those that some replicas have not yet received.
+// After a run, reads every written key from all replicas that respond, to distinguish lost writes
+// from writes that some replicas have not yet received.
 
 import type { StoreClient } from "../measure/store-client.ts";
 import type { KeyWrites } from "../staleness/key-writes.ts";
@@ -7,12 +7,15 @@ import type { JudgedStore } from "../targets/run-target.ts";
 
 const AT_A_TIME = 64;
 
-/** Several tries are needed, since other nodes do not contact a returning node at once. */
+/**
+ * Several attempts are needed, because the other nodes do not immediately contact a node that has
+ * come back.
+ */
 const TRIES = 3;
 
 /**
  * Resolves to the number of keys that could not be read.
- * @param rest waits before unreadable keys are tried again.
+ * @param rest waits before unreadable keys are retried.
  */
 export async function readAtTheEnd(
   judged: JudgedStore,

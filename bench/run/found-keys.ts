@@ -1,11 +1,11 @@
-// Marks rows whose store found another number of keys than the others in the same benchmark. It
-// has done other work then, such as reading exactly the keys that it wrote, so that its speed says
-// nothing beside theirs.
+// Marks the rows of a store that found a different number of keys than the other stores in the same
+// benchmark. Such a store did different work, for example reading exactly the keys that it wrote,
+// so its speed is not comparable.
 //
-//  1. The rows of a benchmark are compared by the keys that their reads found, or that their scan
-//     passed. Rows that wrote meanwhile, ended early or had errors are not.
-//  2. A row is marked if it does not agree with more than half of them: where two stores differ,
-//     nobody knows which is right, and both are.
+//  1. The rows of a benchmark are compared by the number of keys that their reads found or their
+//     scans visited. Rows with concurrent writes, an early end or errors are not compared.
+//  2. A row is marked unless it agrees with more than half of the rows. If there are only two
+//     stores and they differ, both are marked, because either could be wrong.
 
 import type { Row } from "../../reports/model/result.ts";
 import { formatCount } from "../../reports/text/format.ts";
@@ -13,7 +13,10 @@ import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
 
 const DIFFERENCE_MAX = 0.01;
-/** Each draws its own keys. By chance two differ by less than this over the root of n. */
+/**
+ * Each store draws its own random keys. The relative difference that chance alone causes between
+ * two counts is below this factor divided by sqrt(n).
+ */
 const CHANCE = 3;
 
 const READS: readonly string[] = [
@@ -21,7 +24,7 @@ const READS: readonly string[] = [
   OPERATION_NAMES[OperationKind.scan],
 ];
 
-/** @param rows of the suite db_bench. */
+/** @param rows the rows of the db_bench suite. */
 export function markFoundKeys(rows: readonly Row[]): Row[] {
   const found = new Map(rows.map((row) => [row, foundKeys(row)]));
   return rows.map((row) => {
@@ -40,16 +43,19 @@ export function markFoundKeys(rows: readonly Row[]): Row[] {
       .sort((a, b) => a - b);
     if (2 * others.length < beside.length) return row;
     const usual = formatCount(others[others.length >> 1]!);
-    return { ...row, incomparable: `it found ${formatCount(own)} keys, and others ${usual}` };
+    return {
+      ...row,
+      incomparable: `it found ${formatCount(own)} keys, whereas other stores found ${usual}`,
+    };
   });
 }
 
 function foundKeys(row: Row): number | undefined {
-  // The benchmark may have a number, as the second of two.
+  // The name has a suffix such as `#2` if the benchmark appears more than once.
   const { kind, order, writerBeside } = findDbBenchmark(row.benchmark.replace(/#\d+$/, ""));
   const isReading = kind === OperationKind.read || kind === OperationKind.scan;
   if (!isReading || order === "mixgraph" || writerBeside) return undefined;
-  // Engine null answers every read as found.
+  // The `null` engine reports every read as found.
   if (row.engine === "null" || row.partial || row.errors > 0) return undefined;
   if (row.cutShortOf !== undefined) return undefined;
   return row.perOperation

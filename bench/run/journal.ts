@@ -3,20 +3,22 @@
 //   {"experiment":1,...,"runs":[...]}     the planned runs in order
 //   {"index":4,"row":{...}}               a completed run with its row; one line each
 //
-// The line of a run also has `at`, the time when it ended, and the first run of each session has
-// that `session`. Lines of earlier releases have neither.
+// A run's line also has `at`, the time when the run ended. The first run of each session (one
+// invocation of the command) also has `session`. Lines written by earlier releases have neither.
 //
-// When the experiment has changed, a new plan follows, and the indexes behind it are of that one.
-// Runs that both plans have are not repeated. Others stay in the file, in case the change is taken
-// back.
+// If the experiment has changed, the new plan is appended, and the indexes in later lines refer to
+// that plan. Runs that are in both plans are not repeated. The other runs stay in the file, in case
+// the change is reverted.
 //
-// Commands such as `engines` have a temporary journal, which ends with their complete result. Its
-// first line has the `spec` instead of runs, and only the same spec can continue it:
+// Commands such as `engines` use a temporary journal, which is deleted once their result is
+// complete. Its first line has the `spec` instead of the runs, and only the same spec can resume
+// it:
 //
 //   {"key":"...","rows":[...]}            a completed trial with its rows; one line each
 //
+// Invariants:
 //  I1. A line is synced to the device before the next run begins.
-//  I2. An incomplete last line was interrupted: it is ignored and overwritten.
+//  I2. An incomplete last line comes from an interrupted write. It is ignored and overwritten.
 //  I3. Only one process at a time has the journal open.
 
 import path from "node:path";
@@ -37,7 +39,7 @@ import { jsonWithoutPasswords } from "../system/without-passwords.ts";
 const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
 
-/** The index of a run in the plan of an experiment, or the name of a trial under a spec. */
+/** The index of a run in an experiment's plan or, in a journal with a spec, the name of a trial. */
 export type TrialKey = number | string;
 
 /** Identifies the benchmark that a journal belongs to. */
@@ -50,7 +52,7 @@ export interface JournalSession {
   /** ISO 8601, UTC. */
   readonly startedAt: string;
   readonly environment: Environment;
-  /** The address of the result that it repeats. */
+  /** The address of the result that this session repeats. */
   readonly repeats?: string | undefined;
 }
 
@@ -66,7 +68,10 @@ export class Journal {
   readonly #rows = new Map<TrialKey, readonly Row[]>();
   readonly #origins = new Map<Row, Origin | undefined>();
   #sizeBytes = 0;
-  /** A changed plan is written with its first row, so that a refused resume changes nothing. */
+  /**
+   * A changed plan is not written until its first row is, so that a rejected resume leaves the file
+   * unchanged.
+   */
   #unwrittenPlan: string | undefined;
   #writtenSession: JournalSession | undefined;
   #current: { readonly session: JournalSession; readonly nowMs: () => number } | undefined;
@@ -76,15 +81,15 @@ export class Journal {
     this.#lock = lock;
   }
 
-  /** Whether the folder has a journal of any experiment. */
+  /** Returns whether the directory contains a journal, of any experiment. */
   static isIn(fileSystem: FileSystem, dir: string): boolean {
     return fileSystem.existsSync(path.join(dir, JOURNAL_NAME));
   }
 
   /**
-   * Opens or creates the journal of an existing folder. Undefined when the journal belongs to
-   * another version of this program, to another spec, or to an experiment without any common run.
-   * Throws ENGINE_IO and ENGINE_LOCKED.
+   * Opens or creates the journal in an existing directory. Returns undefined if the journal belongs
+   * to another version of this program, to another spec, or to an experiment that has no run in
+   * common with this one. Throws ENGINE_IO or ENGINE_LOCKED.
    */
   static open(
     fileSystem: FileSystem,
@@ -102,8 +107,8 @@ export class Journal {
       const files = code.length > 0 && { code };
       const plan = jsonWithoutPasswords({ experiment: 1, ...origin, ...files, runs, spec });
       const lines = linesOf(text);
-      // A command that was killed before its first row must not block the folder. One that has
-      // left a partial result does, so that no other command replaces it.
+      // A command that was killed before its first row must not block the directory. A command that
+      // left a partial result does block it, so that no other command overwrites that result.
       const isBlank = lines.length === 1 && !fileSystem.existsSync(path.join(dir, "result.json"));
       if (isBlank && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
       if (lines[0] !== undefined && !isFrom(lines[0], origin)) return undefined;
@@ -117,24 +122,26 @@ export class Journal {
       return journal;
     } catch (error) {
       journal = undefined;
-      throw ioError(error, `cannot keep the runs in ${name}`, name);
+      throw ioError(error, `cannot open the journal ${name}`, name);
     } finally {
       if (journal === undefined) lock.release();
     }
   }
 
-  /** The rows of a trial that need not run again. */
+  /** Returns the rows of a trial if it completed and need not run again. */
   find(key: TrialKey): readonly Row[] | undefined {
     const rows = this.#rows.get(key);
     return rows?.every(isComplete) ? rows : undefined;
   }
 
-  /** The rows of all trials that need not run again. */
+  /** Returns the rows of all completed trials. */
   listRows(): Row[] {
     return [...this.#rows.keys()].flatMap((key) => this.find(key) ?? []);
   }
 
-  /** When and where a row of the journal was measured; undefined for one of an earlier release. */
+  /**
+   * Returns when and where a row was measured; undefined for a row written by an earlier release.
+   */
   originOf(row: Row): Origin | undefined {
     return this.#origins.get(row);
   }
@@ -167,13 +174,13 @@ export class Journal {
       this.#write(jsonWithoutPasswords(line));
       this.#writtenSession = session;
     } catch (error) {
-      throw ioError(error, `cannot keep a run in ${this.#file.path}`, this.#file.path);
+      throw ioError(error, `cannot write a run to the journal ${this.#file.path}`, this.#file.path);
     }
     this.#rows.set(key, rows);
     if (session && at) for (const row of rows) this.#origins.set(row, { session, at });
   }
 
-  /** Deletes the files of the journal. It must still be closed. */
+  /** Deletes the journal's files. The caller must still call `close`. */
   remove(fileSystem: FileSystem): void {
     const dir = path.dirname(this.#file.path);
     for (const name of [JOURNAL_NAME, LOCK_NAME]) fileSystem.removeSync(path.join(dir, name));
@@ -184,7 +191,10 @@ export class Journal {
     this.#lock.release();
   }
 
-  /** Takes the rows of these runs. Returns the text of the latest plan; undefined without any. */
+  /**
+   * Loads the recorded rows of the given runs. Returns the text of the latest plan, or undefined if
+   * the journal has no plan.
+   */
   #read(lines: readonly Line[], { runs, code }: Planned): string | undefined {
     const rows = new Map<string, RowLine>();
     let session: JournalSession | undefined;
@@ -230,7 +240,7 @@ export class Journal {
   }
 }
 
-/** Whether a run need not be tried again. */
+/** Returns whether a run completed and need not be repeated. */
 function isComplete({ failure, partial }: Row): boolean {
   return failure === undefined && !partial;
 }
@@ -251,7 +261,7 @@ interface TrialLine {
 
 interface Planned {
   readonly runs: readonly ExperimentRun[];
-  /** Files of the user that the runs load. Default: none. */
+  /** The user's source files that the runs load. Default: none. */
   readonly code?: readonly CodeFile[];
 }
 
@@ -275,9 +285,9 @@ function hasCommonRun(lines: readonly Line[], runs: readonly ExperimentRun[]): b
 }
 
 /**
- * What makes two runs the same: all settings and the text of the user's code, but not the place in
- * the plan, the seed that follows from it, and which settings the plan varies. The seed of the
- * first run stands for that of the experiment.
+ * Computes the key that identifies each run across plans. It covers all settings and the source of
+ * the user's code. It excludes the run's position in the plan, the seed derived from that position,
+ * and which settings the plan varies. The seed of the first run represents the experiment's seed.
  */
 function keysOf(
   runs: readonly ExperimentRun[],
@@ -289,7 +299,7 @@ function keysOf(
   const seen = new Map<string, number>();
   const keys = inOrder.map(({ index, seed: _, factors: __, ...settings }) => {
     const text = jsonWithoutPasswords([base, settings, codeHashes(settings, code)]);
-    // Two parts of a file may have the same run.
+    // Number duplicates, because two parts of an experiment file may plan the same run.
     const number = (seen.get(text) ?? 0) + 1;
     seen.set(text, number);
     return [index, `${number} ${text}`] as const;
@@ -302,7 +312,7 @@ interface Line {
   readonly endBytes: number;
 }
 
-/** Splits into lines, without an incomplete last one. */
+/** Splits the bytes into lines, dropping an incomplete last line. */
 function linesOf(bytes: Uint8Array): Line[] {
   const lines: Line[] = [];
   let start = 0;

@@ -1,4 +1,5 @@
-// `--keep DIR` of the commands that load engines: their filled stores stay for the next command.
+// Handles `--keep DIR` for the commands that load engines: the loaded stores are kept for later
+// commands to reuse.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -8,21 +9,28 @@ import { UsageError } from "../system/usage.ts";
 import type { Session } from "./benchmark.ts";
 import { KeptStores } from "./kept-stores.ts";
 
-/** Returns the folder for all data. Throws UsageError as `checkFolder` does. */
+/** Returns the directory for all data. Throws UsageError as `checkFolder` does. */
 export function dataFolder(
   context: WarningSink,
   { keep, dir }: { readonly keep?: string | undefined; readonly dir?: string | undefined },
 ): string {
   if (keep === undefined) return checkDataFolder(context, "--dir", dir);
   if (dir === undefined) return path.resolve(keep);
-  throw new UsageError("the data in --keep stays, and that in --dir does not: give one of them");
+  throw new UsageError(
+    "--keep and --dir cannot be used together; use --keep to keep " +
+      "the data, or --dir for temporary data",
+  );
 }
 
-/** Opens the stores in the folder of `--keep` until the benchmark ends; undefined without one. */
+/**
+ * Opens the stores in the `--keep` directory, and closes them when the benchmark ends. Returns
+ * undefined if `--keep` is not set.
+ */
 export function openKeptStores(session: Session, keep: string | undefined): KeptStores | undefined {
   if (keep === undefined) return undefined;
   const dir = path.resolve(keep);
-  // The check writes, which it must not do in the folders of others.
+  // Skip the check for an existing directory: the check writes a file, and the directory may not
+  // belong to ringbench.
   if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
     checkFolder("--keep", keep);
   }

@@ -1,12 +1,13 @@
-// Filled stores that stay in a folder of the user, for later commands: `--keep DIR`.
+// Loaded stores that are kept in a user-chosen directory for later commands to reuse: `--keep DIR`.
 //
-//  I1. A folder with files of others is refused. In a folder of ours, only stores with a
-//      description are ever changed or removed.
-//  I2. One command uses the folder at a time. The lock ends with its process.
-//  I3. A store is described as filled only once its load was flushed. Whatever changes its records
-//      is described before it begins. So a process may end at any time.
-//  I4. Engines are measured as in a folder that ends with its run, where they sync only what they
-//      are asked to. So a store that was open when the machine lost power is not used again.
+// Invariants:
+//  I1. A directory with foreign files is rejected. In a directory that ringbench created, only
+//      stores with a description file are ever changed or removed.
+//  I2. Only one command uses the directory at a time. The lock is released when its process exits.
+//  I3. A store is recorded as filled only after its load was flushed, and any change to its records
+//      is recorded before it begins. A process can therefore be killed at any time.
+//  I4. Engines run as they would in a temporary directory, where they sync only when requested. A
+//      store that was open when the machine lost power is therefore never reused.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -29,24 +30,30 @@ import { UsageError } from "../system/usage.ts";
 import { sharedWorkloadOf, withSettings } from "../targets/run-target.ts";
 import { sizeOf, syncFiles } from "./data-files.ts";
 
-/** Marks the folder as made by ringbench. */
+/** The file that marks the directory as created by ringbench. */
 const MARK = "ringbench-stores";
 const DESCRIPTION = "ringbench-store.json";
 const DATA = "data";
 
-/** What became of the loaded records: each state is further from them than the one before. */
+/**
+ * The state of a store's records, ordered from most to least like a fresh load. "changed" means
+ * that records were inserted or deleted.
+ */
 const STATES = ["filled", "updated", "changed", "loading"] as const;
 type State = (typeof STATES)[number];
 
 interface Description {
   readonly state: State;
-  /** What makes the files of the store, by the words for people. */
+  /** The parameters that determine the store's files. The keys appear in messages to the user. */
   readonly contents: Readonly<Record<string, string | number>>;
-  /** Of some records, which differ by all other properties of a workload. */
+  /** A hash of sampled records, which detects differences in all other workload properties. */
   readonly digest: string;
-  /** That of the load, which decides how large the files of some engines are. */
+  /** The cache size during the load, which determines the file sizes of some engines. */
   readonly cacheBytes?: number;
-  /** The start of the machine since which not all of its files are synced; absent if they are. */
+  /**
+   * Identifies the boot in which the store was left with unsynced files; absent if all files are
+   * synced.
+   */
   readonly openSince?: number | undefined;
 }
 
@@ -54,54 +61,59 @@ interface FoundStore extends Description {
   readonly dir: string;
 }
 
-/** What decides which store a run can use: not what it measures, nor for how long. */
+/** The settings that determine which stores a run can reuse. */
 type Filling = Pick<
   PlannedRun,
   "engine" | "engineSettings" | "durability" | "cacheBytes" | "workload" | "clients"
 >;
 
 interface Command {
-  /** That of the whole command, since each run may have one of its own. */
+  /**
+   * The seed of the whole command. A run's own seed would not do, because it may differ per run.
+   */
   readonly seed: number;
-  /** Tells the user one line. */
+  /** Shows the user a one-line message. */
   readonly tell: (line: string) => void;
 }
 
 export interface KeptStore extends KeptFolder {
-  /** Whether it has been used as the run will use it: the first updates change its speed. */
+  /**
+   * Whether the store has already seen the kind of use that the run will make of it. This matters
+   * because the first updates change a store's speed.
+   */
   readonly isWorn: boolean;
 }
 
 export class KeptStores {
   readonly #dir: string;
   readonly #lock: FolderLock;
-  /** Folders of the stores that are in use. */
+  /** The directories of the stores that are in use. */
   readonly #taken = new Set<string>();
 
   /**
-   * Makes the folder if necessary. Throws UsageError for one that has files of others, or that
-   * another command uses.
+   * Creates the directory if necessary. Throws UsageError if it contains foreign files or is in use
+   * by another command.
    */
   constructor(dir: string) {
     this.#dir = dir;
     makeFolders(dir);
     const there = fs.readdirSync(dir).filter((name) => name !== LOCK_NAME);
     if (there.length > 0 && !there.includes(MARK)) {
-      const what = `--keep ${dir} has files that ringbench did not put there`;
-      throw new UsageError(`${what}: name a new folder`);
+      const what = `--keep ${dir} contains files that ringbench did not create`;
+      throw new UsageError(`${what}; use a new or empty directory`);
     }
     this.#lock = lockFolder(dir);
     saveFile(path.join(dir, MARK), "Stores of `ringbench --keep`, each in a folder of its own.\n");
   }
 
   /**
-   * Returns a store with the records of the run, or an empty one for them, which nobody else gets
-   * before its `release`. Undefined for an engine that keeps nothing.
+   * Returns a store that has the run's records, or an empty store to load them into. The caller has
+   * exclusive use of it until `release`. Returns undefined for a non-persistent engine.
    */
   async take(run: Filling, { seed, tell }: Command): Promise<KeptStore | undefined> {
     const engine = await loadMeasured(run.engine);
     if (!engine.supports.persistent) {
-      tell(`${run.engine} keeps nothing in files, and is loaded each time`);
+      tell(`${run.engine} is not persistent, so it is loaded each time`);
       return undefined;
     }
     const workload = makeWorkload(sharedWorkloadOf({ ...run, seed }));
@@ -130,7 +142,7 @@ export class KeptStores {
     this.#taken.add(dir);
     const data = path.join(dir, DATA);
     if (found === undefined) return { dir: data, isWorn: false };
-    // Its last process was killed.
+    // The last process that used the store was killed, so sync its files now.
     if (found.openSince !== undefined) closeStore({ dir: data });
     const isUpdated = found.state === "updated";
     const { cacheBytes = run.cacheBytes } = found;
@@ -138,7 +150,7 @@ export class KeptStores {
       ...(isUpdated ? [NOT_FRESH] : []),
       ...(cacheBytes === run.cacheBytes ? [] : [`loaded with ${formatBytes(cacheBytes)} of cache`]),
     ];
-    tell([`${run.engine} has its records in ${dir}`, ...notes].join("; "));
+    tell([`${run.engine} reuses the store in ${dir}`, ...notes].join("; "));
     const isWorn = isUpdated || stateAfter(workload) === "filled";
     return { dir: data, changes: { inserted: 0, deleted: 0 }, notes, isWorn };
   }
@@ -147,7 +159,9 @@ export class KeptStores {
     this.#taken.delete(path.dirname(dir));
   }
 
-  /** Executes a start of an engine on its store, unless that begins empty. */
+  /**
+   * Executes an engine's trial on a kept store, unless the trial must start with an empty store.
+   */
   async *on(
     start: PlannedStart,
     command: Command,
@@ -163,8 +177,8 @@ export class KeptStores {
   }
 
   /**
-   * Removes stores whose load did not end, and lets other commands use the folder. Returns what is
-   * in it, for people.
+   * Removes incompletely loaded stores and unlocks the directory. Returns a summary of its contents
+   * for the user.
    */
   close(): string {
     const stores = this.#stores();
@@ -173,7 +187,7 @@ export class KeptStores {
     this.#lock.release();
     const bytes = formatBytes(sizeOf(this.#dir)).replaceAll("\u202f", " ");
     const count = whole.length === 1 ? "1 store" : `${whole.length} stores`;
-    return `${this.#dir} keeps ${count}, ${bytes}`;
+    return `${this.#dir} contains ${count}, ${bytes}`;
   }
 
   #stores(): FoundStore[] {
@@ -184,7 +198,7 @@ export class KeptStores {
     });
   }
 
-  /** Makes a folder for a new store, in the place of those that nobody can use any more. */
+  /** Creates the directory for a new store, and removes the stores that are no longer usable. */
   #replace(
     free: readonly FoundStore[],
     asked: Omit<Description, "state">,
@@ -198,10 +212,10 @@ export class KeptStores {
     if (nearest !== undefined) {
       const { store, reasons } = nearest;
       const why = reasons.length > 0 ? `has ${reasons.join(", ")}` : explainUnusable(store);
-      tell(`${engine} is loaded anew: ${store.dir} ${why}`);
+      tell(`reloading ${engine}: ${store.dir} ${why}`);
     }
     for (const store of free) if (!isUsable(store)) remove(store.dir);
-    // The user's own engine is named by its file.
+    // The name of a user-supplied engine is a file path.
     const prefix = path.join(this.#dir, path.basename(String(engine)));
     let number = 1;
     while (fs.existsSync(`${prefix}-${number}`)) number++;
@@ -218,24 +232,24 @@ const CUT = "was open when the machine lost power";
 const SPENT: Readonly<Record<State, string>> = {
   filled: CUT,
   updated: CUT,
-  changed: "has inserts or deletes of a run",
-  loading: "was not loaded to its end",
+  changed: "was changed by a run's inserts or deletes",
+  loading: "was not completely loaded",
 };
 
 function explainUnusable({ state, openSince }: Description): string {
-  // Without a boot id, as on macOS, a killed run cannot be told from a loss of power.
+  // Without a boot id, as on macOS, a killed run cannot be distinguished from a power loss.
   const isUnknown = SPENT[state] === CUT && openSince === 0;
   return isUnknown ? "was left open, and the machine may have lost power since" : SPENT[state];
 }
 
 function isUsable({ state, openSince }: Description): boolean {
-  // 0 stands for an unknown start.
+  // 0 means that the boot id is unknown.
   const isWhole =
     openSince === undefined || (openSince > 0 && openSince === bootOf(nodeFileSystem));
   return isWhole && (state === "filled" || state === "updated");
 }
 
-/** In what the contents of a store differ from those that are asked for, for people. */
+/** Describes for the user how the contents of a store differ from the requested contents. */
 function differences(
   { contents, digest }: Omit<Description, "state">,
   asked: Omit<Description, "state">,
@@ -245,12 +259,12 @@ function differences(
     .map(
       (what) => `${what} ${contents[what] ?? "default"}, not ${asked.contents[what] ?? "default"}`,
     );
-  return named.length > 0 || digest === asked.digest ? named : ["other keys or values"];
+  return named.length > 0 || digest === asked.digest ? named : ["different keys or values"];
 }
 
 const SAMPLES = 1000;
 
-/** Of records from all parts of the load. */
+/** Hashes about SAMPLES records, taken from all parts of the load. */
 function digestOf(workload: Workload): string {
   const count = Math.ceil(workload.loadCount(0, 1) / SAMPLES);
   const client = workload.loadClient(0, count);
@@ -269,11 +283,11 @@ function lockFolder(dir: string): FolderLock {
   } catch (error) {
     if (!(error instanceof EngineError) || error.code !== "ENGINE_LOCKED") throw error;
     const what = `--keep ${dir} is in use by another command`;
-    throw new UsageError(`${what}: wait for its end, or name another folder`);
+    throw new UsageError(`${what}; wait for it to finish, or use another directory`);
   }
 }
 
-/** Undefined for a folder that is no store of ours. */
+/** Returns undefined if the directory is not a kept store. */
 function readDescription(dir: string): Description | undefined {
   const file = path.join(dir, DESCRIPTION);
   if (!fs.existsSync(file)) return undefined;
@@ -284,18 +298,22 @@ function describe(dir: string, description: Description): void {
   saveFile(path.join(dir, DESCRIPTION), `${JSON.stringify(description, null, 2)}\n`);
 }
 
-/** The description goes last, since without it nobody would know that the rest is ours. */
+/**
+ * Removes a store. The description is removed last, because it is what identifies the remaining
+ * files as ringbench's.
+ */
 function remove(dir: string): void {
   fs.rmSync(path.join(dir, DATA), { recursive: true, force: true });
   fs.rmSync(dir, { recursive: true });
 }
 
-// In the process that uses a store. A folder that ends with its command has no description.
+// The following functions run in the process that uses a store. A temporary store has no
+// description, so for such a store they record nothing.
 
 /**
- * Call before an engine opens the store. Empties one that is about to be loaded.
+ * Call before an engine opens the store. Empties a store that is about to be loaded.
  *
- * @param isSynced whether what the engine flushes survives a loss of power
+ * @param isSynced whether the data that the engine flushes survives a power loss
  */
 export function openStore({ dir, changes }: KeptFolder, isSynced: boolean): void {
   const openSince = isSynced ? undefined : bootOf(nodeFileSystem);

@@ -1,10 +1,11 @@
-// The steps of every benchmark, for the command line and the library alike.
+// The steps of every benchmark, shared by the command line and the library.
 //
-//  1. The method checks its spec, and plans. A dry run ends here.
-//  2. The machine is described, and the journal of an interrupted benchmark is read.
-//  3. The method measures, by giving its trials to the scheduler.
-//  4. The rows become a result, which records the spec and is compared with the one it repeats.
-//  5. The report is written, and everything that the method has acquired is released.
+//  1. The method validates its spec and plans the benchmark. A dry run ends here.
+//  2. The environment is captured, and the journal of an interrupted benchmark is read.
+//  3. The method measures by submitting its trials to the scheduler.
+//  4. The rows are assembled into a result, which records the spec. A repeat is compared with the
+//     original result.
+//  5. The report is written, and all resources that the method acquired are released.
 
 import os from "node:os";
 import { wallClockMs } from "../../engines/storage/machine.ts";
@@ -26,15 +27,18 @@ export interface Outcome<Details> {
   readonly result: Result;
   readonly details: Details;
   readonly isInterrupted: boolean;
-  /** Errors that came too late to lose the result, in their order: the first is the cause. */
+  /**
+   * Errors that occurred late enough for the result to be kept, in order. The first is the root
+   * cause.
+   */
   readonly failures: readonly unknown[];
   /** The path of the report's page, if one was written. */
   readonly reportFile?: string;
-  /** Whether the same benchmark with the same output folder would continue this one. */
+  /** Whether running the same benchmark with the same output directory would resume this one. */
   readonly canResume: boolean;
 }
 
-/** Rejects if the spec is wrong, or if an error comes before anything is measured. */
+/** Rejects if the spec is invalid, or if an error occurs before anything is measured. */
 export async function runBenchmark<Details>(
   method: Method<Details>,
   context: BenchContext,
@@ -45,7 +49,7 @@ export async function runBenchmark<Details>(
   try {
     outcome = await measure(await method(session), session, context);
   } catch (error) {
-    // An error of the release would hide its cause.
+    // Ignore cleanup errors, which would hide the original error.
     await resources.disposeAsync().catch(() => {});
     throw error;
   }
@@ -57,7 +61,10 @@ export async function runBenchmark<Details>(
   }
 }
 
-/** Plans a benchmark, and lets `use` examine it. Only `describe` may try engines briefly. */
+/**
+ * Plans a benchmark and passes the plan to `use`. Nothing runs, except that `describe` may probe
+ * the engines briefly.
+ */
 export async function planBenchmark<T>(
   method: Method<unknown>,
   context: BenchContext,
@@ -147,7 +154,7 @@ async function measure<Details>(
   const isInterrupted = signal.aborted;
   const canResume = result.partial && result.rows.length > 0 && resume?.isWorthContinuing === true;
   const outcome = { result, details, isInterrupted, failures, canResume };
-  // A result without rows would only keep the next attempt out of the folder.
+  // Do not save a result without rows: it would only block the directory for the next attempt.
   const isEmpty =
     result.rows.length === 0 && (result.partial || isInterrupted || failures.length > 0);
   if (out === undefined || isEmpty) return outcome;
@@ -187,14 +194,16 @@ async function assembleResult(
   });
 }
 
-/** Undefined unless the benchmark repeats a result. */
+/** Returns undefined unless the benchmark repeats an earlier result. */
 async function compareWithEarlier({ earlier, warn }: Session, { rows }: Measurement<unknown>) {
   if (earlier === undefined) return undefined;
   const { judgeAgain } = await import("../methods/claims/evaluate.ts");
   const compared = judgeAgain(earlier, rows);
   if (compared.claims.length === 0) {
-    const why = "an order of speeds takes repeats, and amplification no compactions that are due";
-    warn(`the result has nothing to compare: ${why}`);
+    const why =
+      "comparing speeds requires repeated runs, and comparing amplification requires that no " +
+      "compactions are pending";
+    warn(`nothing can be compared with the earlier result: ${why}`);
   }
   return compared;
 }

@@ -1,4 +1,4 @@
-// Refuses, before anything is measured, a memory limit that is less than an engine needs to open.
+// Rejects, before anything is measured, a memory limit that is too low for an engine to open.
 
 import os from "node:os";
 import { SILENT } from "../measure/progress.ts";
@@ -51,34 +51,34 @@ export async function checkLimits(
 interface Limit {
   readonly memoryBytes: number;
   readonly cacheBytes: number;
-  /** Whether the size of the cache follows from that of the memory. */
+  /** Whether the cache size is derived from the memory limit. */
   readonly isCacheShare: boolean;
-  /** Memory of the program that measures, without an engine. */
+  /** The memory that the benchmark harness uses without an engine. */
   readonly harnessBytes: number;
   readonly engines: number;
 }
 
-/** Part of the memory that is for the cache, unless the user says otherwise. */
+/** The default fraction of the memory limit that is used for the cache. */
 export const CACHE_SHARE = 1 / 4;
-/** Allows for what an engine allocates beyond the harness and its cache, as a factor. */
+/** A factor that allows for an engine's allocations in addition to the harness and the cache. */
 const HEADROOM = 1.25;
 
-/** Throws UsageError with the limit that would do. */
+/** Throws UsageError, suggesting a limit that would work, if the limit is too low or too high. */
 export function checkLimit(limit: Limit): void {
   const { memoryBytes, cacheBytes, isCacheShare, harnessBytes, engines } = limit;
   const own = HEADROOM * harnessBytes;
   if (memoryBytes < own + cacheBytes) {
     const enough = isCacheShare ? own / (1 - CACHE_SHARE) : own + cacheBytes;
     throw new UsageError(
-      `--memory ${megabytes(memoryBytes)} is less than an engine needs to open: ` +
-        `--memory ${megabytes(enough + 2 ** 20)} would do`,
+      `--memory ${megabytes(memoryBytes)} is less than an engine needs to open; use at least ` +
+        `--memory ${megabytes(enough + 2 ** 20)}`,
     );
   }
   const allBytes = memoryBytes * engines;
   if (allBytes <= os.totalmem()) return;
   const fits = megabytes(os.totalmem() / engines);
   throw new UsageError(
-    `--memory: ${engines} engines need ${megabytes(allBytes)} at once, and this machine has ` +
-      `${megabytes(os.totalmem())}: --memory ${fits} would do`,
+    `--memory: ${engines} engines need ${megabytes(allBytes)} at once, but this machine has ` +
+      `${megabytes(os.totalmem())}; use at most --memory ${fits}`,
   );
 }

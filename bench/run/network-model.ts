@@ -1,5 +1,5 @@
-// Adds to the measured staleness of a run what is known of its network: the distance between its
-// replicas, and the share of stale reads that PBS predicts.
+// Adds network information to a run's measured staleness: the latency between its replicas, and the
+// fraction of stale reads that PBS (probabilistically bounded staleness) predicts.
 
 import type { Staleness } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
@@ -23,7 +23,7 @@ function predict(
   { cluster, faults, seed }: PlannedRun,
   { judged, latencies, clientTripMs = 0 }: RunTarget,
 ): Staleness["predicted"] {
-  // The model is of our own cluster.
+  // The model applies only to ringbench's own cluster.
   if (cluster === undefined) return undefined;
   const { read, write, replicas, fanOut, repair, nodes, conflicts } = cluster;
   const hasPrimaries = read.primaries !== undefined || write.primaries !== undefined;

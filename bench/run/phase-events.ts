@@ -6,7 +6,9 @@ import type { Emit } from "./events.ts";
 /** Phases are numbered per process, so that events of concurrent runs never share a number. */
 let phases = 0;
 
-/** Returns the receiver for one sequence of phases, such as those of a trial. */
+/**
+ * Returns a progress listener that emits the events of one sequence of phases, such as a trial's.
+ */
 export function emitPhases(emit: Emit): RunProgress {
   let phase: number | undefined;
   const end: RunProgress["end"] = (row) => {

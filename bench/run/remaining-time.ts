@@ -1,18 +1,18 @@
-// Smooths the estimates of the time until the end of a benchmark, or of other work. The estimate
-// counts down with the clock, and follows a correction gradually.
+// Smooths the estimates of the time remaining in a benchmark or other long task. The estimate
+// counts down with the clock and adopts corrections gradually.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { BenchEvent } from "./events.ts";
 
-/** Without a plan, the first estimate waits for this share of the work, or for this time. */
+/** Without a plan, the first estimate waits for this fraction of the work, or for SAMPLE_MS. */
 const SAMPLE_SHARE = 0.02;
 const SAMPLE_MS = 10_000;
-/** A correction takes about so long to reach the estimate. */
+/** The time constant with which the estimate follows a correction. */
 const SMOOTHING_MS = 3000;
 /** The largest factor by which one estimate corrects the previous one. */
 const STEP_MAX = 1.5;
 const EMIT_EVERY_MS = 1000;
-/** Work that is overdue still takes some time. */
+/** The estimate never falls below this value, even if the work is overdue. */
 const REMAINING_MS_MIN = 1000;
 
 type EmitEstimate = (event: Extract<BenchEvent, { type: "estimate" }>) => void;
@@ -31,7 +31,10 @@ export class RemainingTime {
     this.#startNs = clock.now();
   }
 
-  /** For work without a plan. The first call gives the share, 0 to 1, done at the start. */
+  /**
+   * Updates the estimate for work without a plan, from the completed fraction (0 to 1). The first
+   * call sets the fraction that was already done at the start.
+   */
   updateShare(share: number): void {
     this.#firstShare ??= share;
     const done = share - this.#firstShare;
@@ -52,7 +55,8 @@ export class RemainingTime {
       const countedDownMs = Math.max(REMAINING_MS_MIN, last.remainingMs - sinceMs);
       const weight = 1 - Math.exp(-sinceMs / SMOOTHING_MS);
       remainingMs = countedDownMs * (remainingMs / countedDownMs) ** weight;
-      // After a long silence, any value between the last one and its countdown is no jump.
+      // Limit the step. After a long gap between updates, any value between the last estimate and
+      // its countdown is acceptable.
       remainingMs = Math.min(remainingMs, last.remainingMs * STEP_MAX);
       remainingMs = Math.max(remainingMs, countedDownMs / STEP_MAX);
     }

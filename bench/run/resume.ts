@@ -1,4 +1,4 @@
-// Opens the journal in the output folder of a benchmark, so that an interrupted one can continue.
+// Opens the journal in a benchmark's output directory, so that an interrupted benchmark can resume.
 
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -14,12 +14,12 @@ import type { Benchmark, Session } from "./benchmark.ts";
 import { Journal, type JournalPlan, type JournalSession } from "./journal.ts";
 import { checkResume, type OpenJournal, readSavedResult, traceRows } from "./row-origins.ts";
 
-/** Throws UsageError unless the folder is free for a result, or has a journal to continue. */
+/** Throws UsageError unless the directory can take a new result or has a journal to resume from. */
 export function checkResumableFolder(out: string | undefined): void {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) checkReportFolder(out);
 }
 
-/** Whether the benchmark may replace this result; true if there is none. */
+/** Returns whether the benchmark may replace the saved result; true if there is no saved result. */
 function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
   if (saved === undefined) return true;
   if (plan.spec === undefined) return saved.kind === "experiment";
@@ -30,7 +30,9 @@ function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object)
 
 export class Resume {
   readonly #open: OpenJournal;
-  /** Whether the journal ends with the complete result. That of an experiment stays. */
+  /**
+   * Whether the journal is deleted once the result is complete. An experiment's journal is kept.
+   */
   readonly #isTemporary: boolean;
   readonly #isContinued: boolean;
   #isFinished = false;
@@ -42,8 +44,8 @@ export class Resume {
   }
 
   /**
-   * Undefined for a benchmark that cannot be continued, or has no output folder. Throws UsageError
-   * if the folder has rows that cannot be combined with new ones.
+   * Returns undefined if the benchmark is not resumable or has no output directory. Throws
+   * UsageError if the directory has rows that cannot be combined with new ones.
    */
   static open(
     { journal: plan, engines, spec }: Benchmark<unknown>,
@@ -57,14 +59,14 @@ export class Resume {
     const journal = Journal.open(nodeFileSystem, out, plan, hashInputs(engines));
     if (journal === undefined) {
       throw new UsageError(
-        `--out ${out} holds the runs of another experiment, or of another version: ` +
-          "choose another folder, or remove it",
+        `--out ${out} contains the runs of another experiment or another version; use ` +
+          "another directory, or remove this one",
       );
     }
     const open = { out, journal, session };
     const resume = new Resume(open, plan.spec !== undefined);
     defer(() => resume.#close());
-    // Another command may have written its result beside the journal.
+    // Another command may have written its own result to the journal's directory.
     if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
     checkResume(open, plan, earlier);
     journal.beginSession(session, wallClockMs);
@@ -75,18 +77,20 @@ export class Resume {
     return this.#open.journal;
   }
 
-  /** A temporary journal keeps only complete trials, so it may be empty beside a partial result. */
+  /**
+   * A temporary journal records only complete trials, so it may be empty despite a partial result.
+   */
   get isWorthContinuing(): boolean {
     return !this.#isTemporary || this.journal.listRows().length > 0;
   }
 
-  /** When and where the rows were measured; undefined if all are from this one invocation. */
+  /** Returns when and where the rows were measured; undefined if all come from this invocation. */
   traceRows(rows: readonly Row[]): ReturnType<typeof traceRows> | undefined {
     if (this.#isTemporary && !this.#isContinued) return undefined;
     return traceRows(this.#open, rows, wallClockMs());
   }
 
-  /** Call it when the complete result has been written. */
+  /** Call after the complete result has been written. */
   finish(): void {
     this.#isFinished = true;
   }
@@ -94,7 +98,7 @@ export class Resume {
   #close(): void {
     const { journal, out } = this.#open;
     try {
-      // Without the journal, the partial result of a first run would block the folder.
+      // Without the journal, the partial result of a first run would block the directory.
       const hasResult = nodeFileSystem.existsSync(path.join(out, "result.json"));
       const isNeeded = !this.#isFinished && (hasResult || journal.listRows().length > 0);
       if (this.#isTemporary && !isNeeded) journal.remove(nodeFileSystem);

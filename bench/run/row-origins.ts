@@ -1,10 +1,13 @@
-// Decides whether a benchmark may use the rows in its folder, and dates the result by them.
+// Decides whether a benchmark may reuse the rows in its output directory, and derives the result's
+// dates and environment from them.
 //
+// Invariants:
 //  I1. All rows of a result were measured on one machine with one version of the code. The only
-//      exception are rows of earlier releases, whose origin is unknown: a warning says so.
-//  I2. A repeat has only rows that were measured for it.
-//  I3. The dates and the environment of a result follow from its rows, so they stay the same when
-//      nothing is measured.
+//      exception is rows from earlier releases, whose origin is unknown; the result warns about
+//      them.
+//  I2. A repeat of an earlier result contains only rows that were measured for that repeat.
+//  I3. The dates and the environment of a result are derived from its rows, so they do not change
+//      when a resumed benchmark measures nothing.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -26,21 +29,21 @@ export interface OpenJournal {
   readonly session: JournalSession;
 }
 
-/** Throws UsageError if a repeat would replace a result, unless that is an earlier part of it. */
+/** Throws UsageError if a repeat would overwrite a result other than its own earlier attempt. */
 export function checkRepeatFolder(out: string, original: Result): void {
   if (!fs.existsSync(path.join(out, "result.json"))) return;
   if (readSavedResult(out)?.repeats !== addressOf(original)) throw notOfRepeat(out);
 }
 
 function notOfRepeat(out: string): UsageError {
-  const what = `--out ${out} holds runs that were not measured for this repeat`;
-  return new UsageError(`${what}, and a repeat measures every run anew: choose a new folder`);
+  const what = `--out ${out} contains runs that were not measured for this repeat`;
+  return new UsageError(`${what}, and a repeat must measure every run again; use a new directory`);
 }
 
 /**
- * Throws UsageError if the rows in the journal would break I1 or I2.
+ * Throws UsageError if the rows in the journal would violate I1 or I2 (see the top of this file).
  *
- * @param original the result that is repeated, if there is one
+ * @param original the result that is being repeated, if any
  */
 export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original?: Result): void {
   const { out, journal, session } = resume;
@@ -49,7 +52,8 @@ export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original
   const unknown = done.filter((row) => journal.isOfEarlierRelease(row));
   if (original !== undefined) {
     const theirs = new Set(fingerprintRows(original));
-    // Rows in virtual time are equal in any case.
+    // Pass kind "engines" so that only real-time rows are fingerprinted: virtual-time rows are
+    // identical in any repeat.
     const own = fingerprintRows({ ...original, kind: "engines", rows: unknown });
     const isForeign = sessions.some(({ repeats }) => repeats !== session.repeats);
     if (isForeign || own.some((each) => theirs.has(each))) throw notOfRepeat(out);
@@ -58,26 +62,27 @@ export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original
   const [newest, ...others] = isFinished ? sessions : [session, ...sessions];
   if (newest === undefined) return;
   const environments = others.map(({ environment }) => environment);
-  // After an upgrade the code always differs, so only the machine counts for these rows.
+  // After an upgrade the code always differs, so for rows of an earlier release only the machine is
+  // compared.
   const saved = unknown.length > 0 ? readSavedResult(out)?.environment : undefined;
   if (saved && machineKey(saved) !== machineKey(newest.environment)) environments.push(saved);
   for (const environment of environments) {
     const differences = compareEnvironments(environment, newest.environment);
     if (differences.length === 0) continue;
     const list = differences.join("; ");
-    const what = `--out ${out} holds runs of another machine or version (${list})`;
-    const fix =
-      "continue where they were measured, or choose a new folder to measure all runs here";
-    throw new UsageError(`${what}, which cannot be compared with new ones: ${fix}`);
+    const what = `--out ${out} contains runs from another machine or version (${list})`;
+    const fix = "resume where they were measured, or use a new directory to measure all runs here";
+    throw new UsageError(`${what}, which cannot be compared with new runs; ${fix}`);
   }
 }
 
 type Provenance = Pick<ResultFacts, "startedAtMs" | "finishedAtMs" | "environment" | "sessions">;
 
-/** When and where the rows were measured (I3). Call it before the result is saved. */
+/** Returns when and where the rows were measured (I3). Call before the result is saved. */
 export function traceRows(resume: OpenJournal, rows: readonly Row[], nowMs: number): Provenance {
   const { out, journal, session: current } = resume;
-  // The journal lacks a row that was interrupted, or that it could not write.
+  // The origin of rows that are not in the journal, because they were interrupted or could not be
+  // written.
   const unsaved = { session: current, at: new Date(nowMs).toISOString() };
   const known = rows.filter((row) => !journal.isOfEarlierRelease(row));
   const origins = known.map((row) => journal.originOf(row) ?? unsaved);
@@ -92,7 +97,7 @@ export function traceRows(resume: OpenJournal, rows: readonly Row[], nowMs: numb
     return { startedAt, finishedAt, rowCount: its.length, loadAverage: environment.loadAverage };
   });
   const unknownCount = rows.length - origins.length;
-  // For rows of an earlier release, the result that it saved is the only record.
+  // For rows from an earlier release, the saved result is the only record of their origin.
   const saved = unknownCount > 0 ? readSavedResult(out) : undefined;
   const periods = [saved ?? [], sessions].flat();
   const environments = bySession.map(([{ environment }]) => environment);
@@ -115,7 +120,9 @@ function unknownOriginWarning(count: number): string {
   return `${rows} from an earlier release, which recorded no date, machine or commit for its runs`;
 }
 
-/** Undefined if the folder has no result, or a damaged one, which the journal can replace. */
+/**
+ * Returns undefined if the directory has no result, or a damaged one that the journal can replace.
+ */
 export function readSavedResult(out: string): Result | undefined {
   const file = path.join(out, "result.json");
   try {

@@ -1,5 +1,5 @@
-// Writes the report of a benchmark. What makes pages takes longer to load than most of the
-// rest, so commands that often end without a report import this file when they have one to write.
+// Writes the report of a benchmark. The page-rendering modules are slow to load, so commands that
+// often finish without a report import this file only when they need it.
 
 import { ioError } from "../../engines/errors.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
@@ -9,7 +9,7 @@ import type { Result } from "../../reports/model/result.ts";
 /**
  * Writes the report and returns the path of its page. Throws ENGINE_IO or ENGINE_NO_SPACE.
  *
- * @param shown the same results as the report shows them, if that differs from what is stored
+ * @param shown the results in the form that the report displays, if it differs from the stored form
  */
 export async function saveReport(
   out: string,

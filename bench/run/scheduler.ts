@@ -1,12 +1,12 @@
-// Runs the trials of every benchmark. A trial is one store with one or several runs on it.
+// Runs the trials of every benchmark. A trial is a sequence of one or more runs on one store.
 //
-//  1. The stopping rule says whether another round of trials is needed.
-//  2. Trials that the journal has are not run again.
-//  3. Trials in real time run in the order of their round, so that each has the machine to itself.
-//     Those of the same group run side by side in time slices, as far as the machine has capacity,
-//     and begin each run together.
-//  4. Trials in virtual time come last and run concurrently, since load does not affect them.
-//  5. After an interrupt or a fatal error, running trials end, and no others begin.
+//  1. The stopping rule decides whether another round of trials is needed.
+//  2. Trials that are recorded in the journal are not run again.
+//  3. Real-time trials run in the order of their round, so that each has exclusive use of the
+//     machine. Trials of the same group alternate in time slices, as far as the machine's capacity
+//     allows, and start each run together.
+//  4. Virtual-time trials run last and concurrently, because machine load does not affect them.
+//  5. After an interrupt or a fatal error, the running trials end and no new trials start.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import { withEnvironment } from "../../reports/analysis/provenance.ts";
@@ -22,24 +22,26 @@ import { RemainingTime } from "./remaining-time.ts";
 import { WorkMeter } from "./work-meter.ts";
 
 export interface Trial {
-  /** Its runs in order, for the estimate; empty if they are unknown. */
+  /** The trial's runs in order, for the time estimate; empty if they are unknown. */
   readonly runs: readonly EstimatedRun[];
-  /** Identifies it in the journal. Without a key, it is never stored. */
+  /** Identifies the trial in the journal. A trial without a key is never recorded. */
   readonly key?: TrialKey;
-  /** Without a demand, it runs alone. */
+  /** The resources that the trial needs. A trial without a demand runs alone. */
   readonly demand?: Demand | undefined;
   /** Yields the row of each run. */
   execute(observer: RunObserver): AsyncIterable<Row>;
 }
 
 export interface Demand {
-  /** Equal for trials that may run side by side. */
+  /** Trials with the same group may run concurrently. */
   readonly group: string;
-  /** The size of its data and caches. */
+  /** The total size of the trial's data and caches. */
   readonly bytes: number;
 }
 
-/** @param scope distinguishes trials that must not run together in spite of equal workloads */
+/**
+ * @param scope separates trials that must not run together even though their workloads are equal
+ */
 export function estimateDemand(run: RunSettings, scope = ""): Demand {
   const { workload, cacheBytes, memoryBytes } = run;
   const bytes = memoryBytes ?? workload.records * workload.valueBytes + cacheBytes;
@@ -49,20 +51,20 @@ export function estimateDemand(run: RunSettings, scope = ""): Demand {
 export interface TrialResult<T extends Trial = Trial> {
   readonly trial: T;
   readonly rows: readonly Row[];
-  /** Whether it reached its end, without an error or an interrupt. */
+  /** Whether the trial finished without an error or an interrupt. */
   readonly isComplete: boolean;
-  /** The error with which it rejected. */
+  /** The error with which the trial failed. */
   readonly error?: unknown;
 }
 
 export interface RoundsDone {
-  /** The number of rounds that have ended. */
+  /** The number of completed rounds. */
   readonly rounds: number;
-  /** The mean time of these rounds; 0 before the first. */
+  /** The mean duration of the completed rounds; 0 before the first. */
   readonly roundMs: number;
 }
 
-/** Returns the number of rounds that it expects still to be needed; 0 ends the schedule. */
+/** Returns the expected number of rounds that are still needed; 0 ends the schedule. */
 export type StoppingRule = (done: RoundsDone) => number;
 
 export function stopAfter(count: number): StoppingRule {
@@ -70,38 +72,38 @@ export function stopAfter(count: number): StoppingRule {
 }
 
 export interface Schedule<T extends Trial> {
-  /** @param round 0-based */
+  /** @param round the zero-based index of the round */
   planRound(round: number): readonly T[] | Promise<readonly T[]>;
   /** Default: one round. */
   readonly rule?: StoppingRule;
-  /** Called before the rule, with the results in the order of the round. */
+  /** Called after each round, before the stopping rule, with the results in trial order. */
   readonly onRound?: (results: readonly TrialResult<T>[]) => void;
   /** Whether the error of a trial is fatal. By default the other trials continue. */
   readonly stopsAtError?: boolean;
 }
 
 export interface ScheduleOutcome<T extends Trial> {
-  /** In the order of the rounds. A trial that never began has no result. */
+  /** The results in round order. A trial that never started has no result. */
   readonly results: readonly TrialResult<T>[];
-  /** The fatal error, such as a journal that cannot be written. */
+  /** The fatal error, if any, such as a failure to write the journal. */
   readonly failure?: unknown;
 }
 
 export interface SchedulerOptions extends Pick<BenchContext, "signal" | "emit" | "onState"> {
   readonly clock: Clock;
-  /** Executes the short trials by which the speed of engines is estimated. */
+  /** Executes the short probe runs that estimate the speed of the engines. */
   readonly probe: ExecuteRun;
   /** The number of concurrent trials in virtual time, at least 1. */
   readonly virtualAtOnce: number;
-  /** Returns the bytes that trials side by side may have together. */
+  /** Returns the total bytes that concurrent trials may use. */
   readonly findCapacityBytes: () => number;
-  /** The machine, which is recorded in each row. Absent in a dry run. */
+  /** The description of the machine, which is recorded in each row. Absent in a dry run. */
   readonly environment?: Environment | undefined;
   readonly journal?: Journal | undefined;
 }
 
 export class Scheduler {
-  /** All rows that trials have given so far, as the journal knows them. */
+  /** All rows produced or restored so far. These are the same objects that the journal holds. */
   readonly rows: Row[] = [];
   readonly #options: SchedulerOptions;
   readonly #meter: WorkMeter;
@@ -111,15 +113,15 @@ export class Scheduler {
     this.#meter = new WorkMeter(options.clock, options.virtualAtOnce);
   }
 
-  /** Whether the journal has this trial, so that it will not run. */
+  /** Returns whether the journal has this trial, in which case it is not run again. */
   isDone(key: TrialKey): boolean {
     return this.#options.journal?.find(key) !== undefined;
   }
 
-  /** Estimates the time of runs. If they take long, their engines are tried briefly first. */
+  /** Estimates the duration of the runs. For a long plan, first probes the engines briefly. */
   async estimateMs(runs: readonly EstimatedRun[]): Promise<number> {
     const { signal, probe, emit } = this.#options;
-    const message = "trying each engine briefly, to estimate the time";
+    const message = "running each engine briefly to estimate the total time";
     const onBegin = () => emit({ type: "warning", message });
     this.#meter.rateOf = await tryRates(runs, { signal, execute: probe, onBegin });
     return this.#meter.estimateMs(runs);
@@ -131,7 +133,7 @@ export class Scheduler {
     this.#meter.begin(new RemainingTime(clock, emit), totalMs);
   }
 
-  /** Rejects only if a function of the schedule does. Only one schedule may run at a time. */
+  /** Rejects only if one of the schedule's callbacks fails. Only one schedule may run at a time. */
   async run<T extends Trial>(schedule: Schedule<T>): Promise<ScheduleOutcome<T>> {
     const { signal, clock } = this.#options;
     const { rule = stopAfter(1), stopsAtError = false } = schedule;
@@ -183,7 +185,7 @@ export class Scheduler {
     await Promise.all(Array.from({ length: virtualAtOnce }, () => runBatches(queue)));
   }
 
-  /** Pauses after each row. Never rejects. */
+  /** Yields after each row, so that the trials of a batch advance in lockstep. Never rejects. */
   async *#runTrial<T extends Trial>(trial: T, round: Round<T>): AsyncGenerator<void, void> {
     const { signal, emit, onState, environment } = this.#options;
     const meter = this.#meter.meterTrial(trial.runs, emitPhases(emit));

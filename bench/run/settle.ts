@@ -1,4 +1,4 @@
-// Lets an engine do what its writes have left for later: syncs, compactions and merges.
+// Waits for an engine to finish the work that its writes deferred: syncs, compactions and merges.
 
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
@@ -10,14 +10,14 @@ import { syncFiles } from "./data-files.ts";
 import { debtBytesOf, type ProcessSigns, untilIdle } from "./until-idle.ts";
 
 interface SettleOptions {
-  /** Folder of the engine, which is in this process. */
+  /** The directory of the engine, which must run in this process. */
   readonly dir: string;
   readonly engine: Pick<Engine, "stats" | "supports">;
-  /** Syncs what the engine keeps in memory; a scratch store has no need of it. */
+  /** Syncs the data that the engine holds in memory. Not needed for a temporary store. */
   readonly flush?: () => MaybePromise<void>;
-  /** Asked now and then whether to end early. */
+  /** Polled periodically; returns true to stop waiting early. */
   readonly isOver?: () => boolean;
-  /** Called now and then with the bytes that are left to compact. */
+  /** Called periodically with the bytes that remain to be compacted. */
   readonly onDebt?: (bytes: number) => void;
 }
 
@@ -52,7 +52,10 @@ export async function settle({
   return { syncNs, compactionNs, leftBytes, costs: meter.end() };
 }
 
-/** Bytes that this process wrote to files so far; undefined where the system does not tell. */
+/**
+ * Returns the bytes that this process has written so far; undefined if the system does not report
+ * them.
+ */
 export function writtenBytes(): number | undefined {
   try {
     const text = new TextDecoder().decode(ownAccounts.files.readFileSync("/proc/self/io"));

@@ -1,5 +1,5 @@
-// Benchmarks of db_bench that are more than operations of equal clients: passes over the store,
-// writes in batches, a compaction, and a writer beside the readers.
+// The db_bench benchmarks whose shape is not simply identical clients issuing operations: full
+// scans, batched writes, a compaction, and readers with a concurrent writer.
 
 import { succeededOf } from "../../reports/analysis/latencies.ts";
 import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
@@ -9,7 +9,7 @@ import { runBatchPass, runBesideWriter, runCompaction, runScanPass } from "../me
 import type { RunOptions, RunOutcome } from "../measure/phase.ts";
 import type { RunWorkload } from "../plan/planned-run.ts";
 
-/** Measures what `runPhase` cannot; undefined for everything else. */
+/** Measures a benchmark that `runPhase` cannot run. Returns undefined for all other benchmarks. */
 export function measureShape(
   run: RunOptions,
   { dbBench, compressionRatio }: RunWorkload,
@@ -33,18 +33,18 @@ export function measureShape(
   return runBesideWriter(run, writer, opsPerSec);
 }
 
-/** Whether one client does it alone, however many were asked for. */
+/** Returns whether the workload always uses a single client, however many were requested. */
 export function hasOneClient(workload: Workload): boolean {
   if (!(workload instanceof DbBenchWorkload)) return false;
   return ["scan", "compaction"].includes(workload.benchmark.shape);
 }
 
-/** Whether the workload writes all of its records, and not only the first of them. */
+/** Returns whether the workload writes all of its records, rather than only a prefix of them. */
 export function writesAll(workload: Workload): boolean {
   return !(workload instanceof DbBenchWorkload) || workload.keyCount === workload.recordCount;
 }
 
-/** How many keys were there, if some were not. */
+/** Returns a note with the number of keys found, if some keys were not found. */
 export function foundNotes({ name }: Workload, outcome: RunOutcome): string[] {
   const absent = outcome.perOperation.reduce((sum, each) => sum + (each.returns.NOT_FOUND ?? 0), 0);
   if (absent === 0) return [];
@@ -53,7 +53,7 @@ export function foundNotes({ name }: Workload, outcome: RunOutcome): string[] {
     const found = reads?.returns.OK ?? 0;
     return [`${found} of ${found + absent} gets found`];
   }
-  // One that failed found nothing, and missed nothing.
+  // Failed operations count as neither found nor missing.
   const answered = succeededOf(outcome);
   return [`${answered - absent} of ${answered} found`];
 }

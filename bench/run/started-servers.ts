@@ -1,4 +1,4 @@
-// `--store redis`: databases that a command starts on this machine, and ends with itself.
+// `--store redis`: database servers that a command starts on this machine and stops when it exits.
 
 import type { Durability } from "../../engines/engine.ts";
 import { formatBytes } from "../../reports/text/format.ts";
@@ -12,12 +12,17 @@ import {
 import { DataDir } from "../system/data-dir.ts";
 import type { HostContext } from "./context.ts";
 
-/** Whether `--store` names a database to start, and not one that runs. */
+/**
+ * Returns whether `--store` names a database to start, rather than the address of a running one.
+ */
 export function isStarted(store: string): store is LocalStore {
   return LOCAL_STORES.includes(store as LocalStore);
 }
 
-/** One of each kind and durability serves all questions of a command. */
+/**
+ * Starts one deployment per kind of database and durability level, shared by all of a command's
+ * benchmarks.
+ */
 export class StartedServers {
   readonly #context: HostContext;
   readonly #dataParent: string;
@@ -25,7 +30,7 @@ export class StartedServers {
   readonly #running = new Map<string, LocalServers>();
   #dataDir: DataDir | undefined;
 
-  /** @param memoryBytes limit of each server; undefined for none */
+  /** @param memoryBytes the memory limit of each server; undefined for no limit */
   constructor(context: HostContext, dataParent: string, memoryBytes?: number) {
     this.#context = context;
     this.#dataParent = dataParent;
@@ -33,8 +38,8 @@ export class StartedServers {
   }
 
   /**
-   * Returns an address as it is, and starts a database that is only named. Rejects with StoreError
-   * if it cannot be started.
+   * Returns the address of a store. An address is returned unchanged; a database name starts that
+   * database if it is not yet running. Rejects with StoreError if it cannot be started.
    */
   async addressOf(store: string, durability: Durability): Promise<string> {
     if (!isStarted(store)) return store;
@@ -42,10 +47,11 @@ export class StartedServers {
     const before = this.#running.get(name);
     if (before !== undefined) return before.address;
     const limit = this.#memoryBytes;
-    const within = limit === undefined ? "" : `, within ${formatBytes(limit)} of memory each`;
+    const within =
+      limit === undefined ? "" : `, limited to ${formatBytes(limit)} of memory per server`;
     this.#context.warn(`starting ${store} with durability ${durability}${within}`);
     this.#dataDir ??= new DataDir(this.#dataParent);
-    // Some servers run as another user.
+    // Some servers run as another user, and need permission to traverse the directory.
     this.#dataDir.letThrough();
     const { nodes } = LOCAL_KINDS[store];
     const shape = countsOf(store, { nodes: nodes.default, replicas: 0 });
@@ -56,7 +62,10 @@ export class StartedServers {
     return servers.address;
   }
 
-  /** Removes all data, also if a server does not end; then rejects with its error. */
+  /**
+   * Stops the servers and removes all data. If a server fails to stop, still removes the data and
+   * then rejects with that error.
+   */
   async close(): Promise<void> {
     const ends = await Promise.allSettled(
       Array.from(this.#running.values(), (servers) => servers.close()),

@@ -1,4 +1,4 @@
-// `--store`: the address of a store that people run, and how it is asked.
+// `--store`: the address of an externally managed database, and the consistency levels to use.
 
 import type { Capabilities, Durability } from "../../engines/engine.ts";
 import { shellWord } from "../../reports/text/format.ts";
@@ -14,7 +14,7 @@ import { withoutPasswords } from "../system/without-passwords.ts";
 import type { KeptStore } from "../targets/run-target.ts";
 import type { HostContext } from "./context.ts";
 
-/** Where `ycsb` writes. */
+/** The namespace that the `ycsb` command writes to. */
 export const YCSB_SPACE = "ycsb";
 
 export interface StoreAddressFlags {
@@ -23,7 +23,7 @@ export interface StoreAddressFlags {
   readonly writes?: string;
 }
 
-/** The store that the flags of settings name. */
+/** Extracts the store's address and consistency levels from the settings. */
 export function storeIn({ store: [store] = [] }: PartSettings): StoreAddressFlags {
   const { address, reads, writes } = store ?? {};
   return {
@@ -34,10 +34,10 @@ export function storeIn({ store: [store] = [] }: PartSettings): StoreAddressFlag
 }
 
 /**
- * Connects to a store for `ycsb`, whose records stay, and says where it will write. Rejects with
- * UsageError and StoreError.
+ * Connects to a store for the `ycsb` command, which leaves its records in place, and reports where
+ * it will write. Rejects with UsageError or StoreError.
  *
- * @param isLeft whether its records must be there already
+ * @param isLeft whether the records must already exist from an earlier load
  */
 export async function openStore(
   context: HostContext,
@@ -48,7 +48,9 @@ export async function openStore(
   const { kinds, recordBytesMax, properties } = workload;
   if (recordBytesMax > VALUE_BYTES_MAX) {
     const why = `records of up to ${recordBytesMax} bytes`;
-    throw new UsageError(`${why}: a store gets at most ${VALUE_BYTES_MAX}, so give shorter fields`);
+    throw new UsageError(
+      `${why} exceed the limit of ${VALUE_BYTES_MAX} bytes for --store; use shorter fields`,
+    );
   }
   const { kind, url } = await parseStoreAddress(flags.store);
   const scans = kinds.includes(OperationKind.scan);
@@ -69,12 +71,12 @@ export async function openStore(
   return { module, place: { store: { ...shared, address: flags.store } } };
 }
 
-/** Says where ringbench will write. */
+/** Returns the message that states where ringbench will write. */
 export function writesAt(place: string, space: string): string {
-  return `${place}: writes only under a name of its own, ringbench:${space}`;
+  return `${place}: ringbench writes only to its own namespace, ringbench:${space}`;
 }
 
-/** Connects one client, to look at a store or to remove records. Rejects as `openStore`. */
+/** Connects a single client, to inspect a store or remove records. Rejects as `openStore` does. */
 export async function connectOnce(address: string, flags: StoreAddressFlags, space: string) {
   const { kind, url } = await parseStoreAddress(address);
   const use = { ...levelsOf(flags, kind), space, clients: 1, scans: false };
@@ -82,30 +84,37 @@ export async function connectOnce(address: string, flags: StoreAddressFlags, spa
   return { store, module: servedModule(kind.name, store, use) };
 }
 
-/** Why a server cannot be compared at this durability; undefined if it can. */
+/** Returns why a server cannot be compared at the requested durability; undefined if it can. */
 export function otherLevel(
   { durability: [own] }: Capabilities,
   asked: Durability,
 ): string | undefined {
   if (own === asked) return undefined;
-  return `its server is set to durability ${own}: give --durability ${own}`;
+  return `its server is configured for durability ${own}; use --durability ${own}`;
 }
 
 function levelsOf({ reads, writes }: StoreAddressFlags, kind: ServedKind) {
   return {
-    read: oneOf(`level of reads of ${kind.name}`, reads ?? kind.reads[0]!, kind.reads),
-    write: oneOf(`level of writes of ${kind.name}`, writes ?? kind.writes[0]!, kind.writes),
+    read: oneOf(`read consistency level for ${kind.name}`, reads ?? kind.reads[0]!, kind.reads),
+    write: oneOf(
+      `write consistency level for ${kind.name}`,
+      writes ?? kind.writes[0]!,
+      kind.writes,
+    ),
   };
 }
 
-/** Names the command that removes what `ycsb load` wrote. A password is left to the user to add. */
+/**
+ * Returns advice naming the command that removes the records of `ycsb load`. The command omits the
+ * password, which the user must add.
+ */
 export function clearAdvice(
   { program }: { readonly program: string },
   address: string,
   space: string = YCSB_SPACE,
 ): string {
   const place = withoutPasswords(address);
-  const login = place === address ? "" : ", with the name and the password in the address,";
+  const login = place === address ? "" : ", with the user name and password added to the address,";
   const which = space === YCSB_SPACE ? "" : ` --space ${space}`;
   return `\`${program} stores clear${which} --store ${shellWord(place)}\`${login} removes them`;
 }

@@ -1,4 +1,4 @@
-// A suite is a list of benchmarks that run in the given order on one store: one start.
+// A suite is a list of benchmarks that run in order on one store, as a single trial.
 
 import type { Capabilities } from "../../engines/engine.ts";
 import type { ClusterSettings, Row } from "../../reports/model/result.ts";
@@ -17,21 +17,22 @@ import type { DataDir } from "../system/data-dir.ts";
 import { sharedWorkloadOf } from "../targets/run-target.ts";
 import type { RunObserver } from "./execute-run.ts";
 
-/** A store, and what all benchmarks on it have in common. */
+/** A store's settings, and the settings shared by all benchmarks that run on it. */
 export interface SuiteSettings extends RunSettings {
   readonly benchmarks: readonly string[];
   readonly seed: number;
   /** Rate of the concurrent writer in `readwhilewriting`; the default is unlimited. */
   readonly writerOpsPerSec?: number;
-  /** The settings in which it differs from others; absent if only the stores differ. */
+  /** The settings that vary within the comparison; absent if only the stores differ. */
   readonly factors?: Factors;
 }
 
 /**
- * Combines the lists of a part, whose workloads all run on the same store.
+ * Returns every combination of the list-valued settings of an experiment part. The part's workloads
+ * all run on the same store.
  *
- * @param clusters measured with each engine, besides the engine alone
- * @param others measured with all settings but those of engines
+ * @param clusters clusters to measure with each engine, in addition to the standalone engine
+ * @param others external stores, which are measured with all settings except the engine settings
  */
 export function suiteRuns(
   part: PartSettings,
@@ -46,7 +47,8 @@ export function suiteRuns(
       const { records, operations = records } = value.workload;
       const combination = { ...value, workload: { ...value.workload, operations } };
       const { cores, ...run } = makeRun(combination, undefined);
-      // One generator is compared with several, and so all are of the same kind.
+      // If any run uses several load generators, all runs use generator threads, so that they are
+      // comparable.
       const threads = target === "engine" && isShared ? { cores: cores ?? 1 } : {};
       return { combination, run: { ...run, ...threads } };
     });
@@ -68,7 +70,7 @@ export function suiteRuns(
   return runs.map(({ run, factors }) => ({ ...run, ...(isVaried && { factors }) }));
 }
 
-/** What a run says of its benchmark. */
+/** The fields of a planned run that depend on its benchmark. */
 type RunBenchmark = Pick<PlannedRun, "workload"> &
   Partial<Pick<PlannedRun, "seed" | "durability" | "finds" | "isUnsettled" | "notes">>;
 
@@ -79,17 +81,20 @@ export interface Suite {
   /** Benchmarks that run by default. */
   readonly defaults: readonly string[];
   readonly defaultValueBytes: number;
-  /** Describes which benchmarks are warmed up, and how. */
+  /**
+   * Describes which benchmarks are warmed up, and how. The text is stored in a result's `config`,
+   * which is hashed into the page addresses of a published site, so it must not change.
+   */
   readonly warmupScope: string;
-  /** Plans the benchmark at this place of the settings. */
+  /** Plans the benchmark at this index of `settings.benchmarks`. */
   plan(settings: SuiteSettings, place: number): RunBenchmark;
-  /** Marks rows that say nothing beside the others; without it, all do. */
+  /** Marks the rows that are not comparable with the rest. By default all rows are comparable. */
   readonly mark?: (rows: readonly Row[]) => Row[];
 }
 
 /**
- * Plans a start of all benchmarks. Throws WORKLOAD_UNKNOWN for the name of one, and WORKLOAD_VALUE
- * for numbers out of range.
+ * Plans one trial of all benchmarks. Throws WORKLOAD_UNKNOWN for an unknown benchmark name, and
+ * WORKLOAD_VALUE for numbers out of range.
  */
 export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number): PlannedStart {
   const runsOf = (asked: SuiteSettings): PlannedRun[] => {
@@ -103,7 +108,8 @@ export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number)
     return { notes: example instanceof CoreWorkload ? coreNotes(example) : [], ...run };
   });
   const { cold, workload, ...others } = settings;
-  // What V8 has compiled is no part of the store, so a cold one has a rehearsal too.
+  // A cold run also gets a rehearsal (unmeasured runs on a small store), because that warms up only
+  // V8's compiled code and not the measured store.
   const operations = cold ? defaultWarmup(workload.operations) : workload.warmupOperations;
   if (settings.target !== "engine" || workload.trace !== undefined || operations === 0)
     return { runs };
@@ -112,7 +118,7 @@ export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number)
   return { runs, rehearsal: runsOf({ ...others, workload: { ...workload, ...small, ...short } }) };
 }
 
-/** Bounds each benchmark of a rehearsal where every write is synced. */
+/** Limits each benchmark of a rehearsal, which matters when every write is synced. */
 const REHEARSAL_SECONDS_MAX = 0.2;
 
 /** A run of all benchmarks on one store. */
@@ -124,9 +130,9 @@ export interface StoreRun extends RunObserver {
 
 /** One store of a comparison: an engine, a cluster in this process, or db_bench itself. */
 export interface ComparedStore {
-  /** Engine name for the rows. */
+  /** The engine name to record in the rows. */
   readonly name: string;
-  /** Reasons to doubt its figures, as far as they are known. */
+  /** Known reasons why the store's results may be unreliable. */
   readonly warnings?: readonly string[];
   /** Settings of the cluster; absent for other stores. */
   readonly cluster?: ClusterSettings;
@@ -134,20 +140,25 @@ export interface ComparedStore {
   execute(settings: SuiteSettings, run: StoreRun): AsyncGenerator<Row, void, undefined>;
 }
 
-/** A store of others, which is measured beside engines: a program, or one at an address. */
+/**
+ * A third-party store that is compared with the engines: a program, or a database at an address.
+ */
 export interface StoreBeside extends ComparedStore {
-  /** Whether it is a database at an address. Default: false. */
+  /** Whether the store is a database at an address. Default: false. */
   readonly isServed?: boolean;
-  /** Why it cannot be measured with these settings. */
+  /** Returns why the store cannot be measured with these settings; undefined if it can. */
   lackOf(settings: RunSettings): string | undefined;
 }
 
-// What workloads ask of a store, which is known before anything is loaded
+// The capabilities that workloads require of a store, which are checked before loading
 
-/** Workloads that never run, by the benchmarks of their comparison. */
+/** Cache of workloads that are only inspected and never run, keyed by the benchmark list. */
 const examples = new WeakMap<readonly string[], Map<string, Workload>>();
 
-/** The workload of a run, to inspect its sizes and values. Creating one takes 100 ms. */
+/**
+ * Returns a run's workload for inspecting its sizes and values. The result is cached, because
+ * creating a workload takes 100 ms.
+ */
 export function exampleOf({ benchmarks }: SuiteSettings, run: PlannedRun): Workload {
   const shared = sharedWorkloadOf(run);
   const key = JSON.stringify(shared);
@@ -158,7 +169,10 @@ export function exampleOf({ benchmarks }: SuiteSettings, run: PlannedRun): Workl
   return workload;
 }
 
-/** Notes for the rows of a core workload about features of YCSB that stores lack. */
+/**
+ * Returns notes for the rows of a YCSB core workload, mainly on YCSB features that the stores do
+ * not support natively.
+ */
 export function coreNotes(workload: CoreWorkload): string[] {
   const { settings } = workload;
   const notes: string[] = [];
@@ -174,7 +188,7 @@ export function coreNotes(workload: CoreWorkload): string[] {
   return notes;
 }
 
-/** What a store lacks for a run: "it has no scans". */
+/** Returns why a store cannot execute a run, such as "it does not support scans". */
 export function lackOf(
   { durability }: PlannedRun,
   workload: Workload,
@@ -182,7 +196,8 @@ export function lackOf(
 ): string | undefined {
   const isCompaction =
     workload instanceof DbBenchWorkload && workload.benchmark.shape === "compaction";
-  if (!supports.scan && workload.kinds.includes(OperationKind.scan)) return "it has no scans";
-  if (!supports.compact && isCompaction) return "it has no compaction";
+  if (!supports.scan && workload.kinds.includes(OperationKind.scan))
+    return "it does not support scans";
+  if (!supports.compact && isCompaction) return "it does not support compaction";
   return durabilityLimit(durability, supports);
 }

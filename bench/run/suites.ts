@@ -1,5 +1,5 @@
-// All suites of benchmarks: that of db_bench, and those of named workloads, which are YCSB's core
-// workloads A to F and other patterns (workloads/catalogue.ts).
+// All benchmark suites: db_bench, YCSB's core workloads A to F, and the other named workload
+// patterns (workloads/catalogue.ts).
 
 import { PATTERNS } from "../../workloads/catalogue.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
@@ -24,7 +24,7 @@ function workloadSuite(name: string, workloads: readonly { readonly name: string
   };
 }
 
-/** Common properties, overridden by those with the name of this benchmark as a prefix. */
+/** Returns the common properties, overridden by those prefixed with this benchmark's name. */
 function propertiesOf(
   properties: RunWorkload["properties"],
   benchmarks: readonly string[],

@@ -1,55 +1,63 @@
-// Waits until an engine has nothing left to do.
+// Waits until an engine has finished its background work.
 //
-//  1. An engine that tells what it has yet to compact is waited for until that is 0, however long
-//     it takes, as long as the debt falls.
-//  2. Writing alone counts as getting on for half an hour: one compaction may take minutes, and
-//     lowers the debt only at its end, but some engines write a log of their own all the time.
-//  3. Processor time alone counts for two minutes: a compaction that drops deletes reads for long
-//     without writing, but so does a thread that waits in a loop.
-//  4. Without debt, or for an engine that tells none, it is done when it neither uses the processor
-//     nor writes. All engines need one of them for what they do, native ones too.
+//  1. If the engine reports its compaction debt, the wait lasts until the debt is 0, for as long as
+//     the debt keeps falling.
+//  2. Writing without a fall in the debt counts as progress for half an hour. One compaction may
+//     take minutes and lowers the debt only when it ends, but some engines write to a log
+//     constantly.
+//  3. CPU usage alone counts as progress for two minutes. A compaction that drops tombstones reads
+//     for a long time without writing, but a busy-waiting thread looks the same.
+//  4. If the engine has no debt or reports none, the wait ends when it neither uses the CPU nor
+//     writes. The background work of every engine, native ones included, does one or the other.
 
 import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Timer } from "../measure/timer.ts";
 
-/** An engine is idle when it uses less than this share of a core and writes nothing for a while. */
+/**
+ * An engine is idle if it uses less than this fraction of a core and writes nothing for IDLE_CHECKS
+ * consecutive checks.
+ */
 const IDLE_SHARE = 0.1;
 const IDLE_CHECK_NS = 2e7;
 const IDLE_CHECKS = 4;
-/** How long an engine without debt may use the processor; or one with debt, and do nothing else. */
+/**
+ * Maximum wait for an engine that stays busy without debt, or that has debt and only uses the CPU.
+ */
 const BUSY_NS_MAX = 120e9;
-/** How long an engine may write without ever having had less debt. */
+/** Maximum wait for an engine that writes without reaching a new minimum of its debt. */
 const WRITING_NS_MAX = 1800e9;
-/** An engine with debt that does nothing for so long will not go on by itself. */
+/** An engine with debt that is inactive for this long is assumed to have stopped compacting. */
 const STILL_NS_MAX = 10e9;
-/** Less may be messages to the runner, which go through write calls as well. */
+/** Smaller amounts may be just messages to the runner, which also count as written bytes. */
 const WRITTEN_BYTES_MIN = 4096;
 const TELL_NS = 10e9;
 
-/** What the system tells of the process of the engine. */
+/** The operating system's activity counters for the engine's process. */
 export interface ProcessSigns {
   readonly clock: Clock;
   readonly timer: Pick<Timer, "after">;
-  /** Processor time so far. */
+  /** Returns the CPU time used so far. */
   cpuNs(): number;
-  /** Bytes written to files so far; undefined where the system does not tell. */
+  /** Returns the bytes written so far; undefined if the system does not report them. */
   writtenBytes(): number | undefined;
 }
 
 interface IdleOptions {
-  /** Bytes that the engine has yet to compact; undefined if it does not tell. */
+  /**
+   * Returns the bytes that remain to be compacted; undefined if the engine does not report them.
+   */
   readonly debtBytes: () => number | undefined;
-  /** Asked now and then whether to end early. */
+  /** Polled periodically; returns true to stop waiting early. */
   readonly isOver: () => boolean;
-  /** Called every 10 seconds with what is left. */
+  /** Called every 10 seconds with the remaining debt. */
   readonly onDebt: (bytes: number) => void;
 }
 
 interface Idle {
-  /** Time until the last sign of work. */
+  /** The time until the last observed activity. */
   readonly workNs: number;
-  /** Debt that is left because the engine does not work it off, or the wait was ended. */
+  /** The debt that remains because the engine stopped compacting or the wait ended early. */
   readonly leftBytes: number;
 }
 
@@ -60,7 +68,10 @@ interface Seen {
   readonly debtBytes: number;
 }
 
-/** Returns what waiting for compactions would lower; undefined if it would lower nothing. */
+/**
+ * Returns the compaction debt that waiting can reduce; undefined if the engine compacts only during
+ * writes or reports no debt.
+ */
 export function debtBytesOf(engine: Pick<Engine, "stats" | "supports">): number | undefined {
   return engine.supports.compactsOnWrites ? undefined : engine.stats().compactionDebtBytes;
 }
@@ -108,9 +119,9 @@ function shareOf(from: Seen, to: Seen): number {
   return (to.cpuNs - from.cpuNs) / (to.ns - from.ns);
 }
 
-/** Tells whether an engine gets on with its debt. */
+/** Tracks whether an engine is making progress on its compaction debt. */
 class Progress {
-  /** When it last got on, and when it last did that or used the processor. */
+  /** The sample of the last progress, and (below) of the last progress or CPU activity. */
   #done: Seen;
   #active: Seen;
 

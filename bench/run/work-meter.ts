@@ -1,18 +1,21 @@
-// Tracks how much of the planned work is done, for the estimate of the remaining time.
+// Tracks how much of the planned work is done, to estimate the remaining time.
 //
-// Work is counted in the milliseconds that the plan expected of it, and the pace is the real time
-// that one such millisecond has taken so far. Loading and measuring each have their own pace: a
-// slow load says nothing about a run that ends by the clock.
+// Work is measured in planned milliseconds, and the pace is the real time that one planned
+// millisecond has taken so far. Loading and measuring have separate paces, because a slow load does
+// not predict the duration of a time-limited run.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Progress, RunProgress } from "../measure/progress.ts";
 import { type EstimatedRun, estimateMs, estimatePhases, type RateOf } from "./estimate.ts";
 import type { RemainingTime } from "./remaining-time.ts";
 
-/** The pace includes the plan until so much work is done, so the first moments weigh little. */
+/**
+ * Until this fraction of the work is done, the planned pace is blended in, so that the first
+ * moments have little weight.
+ */
 const PRIOR_SHARE = 0.1;
 const PRIOR_MS_MAX = 5000;
-/** A search that overruns its plan stays at this share. */
+/** The progress of a search that overruns its estimate is capped at this fraction. */
 const SEARCH_SHARE_MAX = 0.9;
 
 const KINDS = ["load", "measure"] as const;
@@ -22,11 +25,11 @@ type Kind = (typeof KINDS)[number];
 type Work = Record<Kind, number>;
 
 export interface TrialMeter {
-  /** Passes all calls on, and counts the work that they report. */
+  /** Forwards all calls to the original listener, and counts the work that they report. */
   readonly progress: RunProgress;
-  /** Call it after each row. */
+  /** Call after each row. */
   finishRun(): void;
-  /** Call it however the trial has ended. */
+  /** Call when the trial has ended, for any reason. */
   finish(): void;
 }
 
@@ -36,27 +39,34 @@ export interface ScheduledWork {
   /** All runs of the current round, which later rounds are expected to repeat. */
   readonly round: readonly EstimatedRun[];
   readonly laterRounds: number;
-  /** Whether the work comes out of the plan; otherwise it corrects the current schedule. */
+  /**
+   * Whether this starts a new schedule, whose work is deducted from the rest of the plan. Otherwise
+   * it corrects the current schedule.
+   */
   readonly isNew: boolean;
 }
 
 export class WorkMeter {
-  /** The speed of the engines on this machine, as far as they were tried. */
+  /** Returns the speed of an engine on this machine, if the engine was probed. */
   rateOf: RateOf = () => undefined;
   readonly #clock: Clock;
   readonly #virtualAtOnce: number;
   #remaining: RemainingTime | undefined;
-  /** Whether the plan has estimated the time. Otherwise only the ratios of its work count. */
+  /**
+   * Whether the plan has a time estimate. Otherwise only the relative sizes of its work are used.
+   */
   #isEstimated = false;
   readonly #done: Work = { load: 0, measure: 0 };
-  /** The real time of the work that is done. */
+  /** The real time spent on the completed work. */
   readonly #spent: Work = { load: 0, measure: 0 };
   #chargedNs: number;
-  /** What each running trial is doing. A trial that waits for others is absent. */
+  /**
+   * The current activity of each running trial. A trial that waits for other trials has no entry.
+   */
   readonly #activities = new Map<RunProgress, Kind | "unplanned">();
-  /** The rest of the current schedule. */
+  /** The remaining work of the current schedule. */
   readonly #scheduled: Work = { load: 0, measure: 0 };
-  /** The part of the plan that later schedules will have. */
+  /** The planned work that belongs to later schedules. */
   #laterMs = 0;
 
   constructor(clock: Clock, virtualAtOnce: number) {
@@ -159,7 +169,7 @@ export class WorkMeter {
     const nowNs = this.#clock.now();
     const ms = (nowNs - this.#chargedNs) / 1e6;
     this.#chargedNs = nowNs;
-    // The time between runs, such as that to close a store, recurs as often as loads do.
+    // Charge the time between runs, such as closing a store, to loading: it recurs once per load.
     if (this.#activities.size === 0) this.#spent.load += ms;
     for (const activity of this.#activities.values()) {
       if (activity !== "unplanned") this.#spent[activity] += ms / this.#activities.size;
@@ -197,7 +207,10 @@ function findActivity(run: EstimatedRun | undefined, isMeasured: boolean): Kind 
   return isMeasured || run.search !== undefined ? "measure" : "load";
 }
 
-/** The share of a phase, 0 to 1, that is done. It ends at its count, or after `seconds`. */
+/**
+ * Returns the completed fraction of a phase, 0 to 1. A phase ends at its operation count or after
+ * `seconds`.
+ */
 function findShare(state: Progress, seconds = Number.POSITIVE_INFINITY): number {
   const byCount = state.total > 0 ? state.finished / state.total : 0;
   return Math.min(1, Math.max(byCount, state.elapsedNs / 1e9 / seconds));

@@ -1,4 +1,5 @@
-// A cluster in this process as the target of a run. Runs of an engine do without its modules.
+// An in-process cluster as the target of a run. This file is imported lazily, so runs of a single
+// engine do not load the cluster's modules.
 
 import type { StoreClient } from "../measure/store-client.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
@@ -14,7 +15,10 @@ import {
   type RunTargetParts,
 } from "./run-target.ts";
 
-/** A cluster of ours with its oracle; only a linearizable keyspace promises anything. */
+/**
+ * Pairs a ringbench cluster with its staleness oracle. Only a linearizable keyspace has a
+ * consistency guarantee to check.
+ */
 export function judgedCluster(
   clientNow: () => StoreClient,
   oracle: StalenessOracle,
@@ -29,13 +33,16 @@ export function judgedCluster(
   };
 }
 
-/** Measures a cluster in this process, whose nodes are close to each other and never down. */
+/**
+ * Creates the target for an in-process cluster, whose nodes have no network latency and never fail.
+ */
 export async function inProcessTarget(parts: RunTargetParts): Promise<RunTarget> {
   const { run, clock, timer, dataDir } = parts;
   const cluster = run.cluster!;
   const oracle =
     run.isJudged === false ? undefined : new StalenessOracle(clock, keepsSiblings(cluster));
-  // The nodes are a third of all modules, and clusters elsewhere have theirs in other processes.
+  // Import lazily: the node code is a third of all modules, and is not needed if the nodes run in
+  // other processes.
   const { clusterModule } = await import("../stores/in-process-cluster.ts");
   const module = clusterModule(await loadMeasured(run.engine), cluster, timer, oracle);
   const opened = openedTarget(module, { ...parts, dir: dataDir.emptyDir("run") });

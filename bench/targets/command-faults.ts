@@ -1,11 +1,11 @@
-// Faults that are commands of the user (faults/command.ts), for stores and clusters that run
-// elsewhere: only their owner knows how to hurt them. They are added to the faults of any target in
-// real time.
+// Faults that run user-supplied commands (faults/command.ts). They are meant for external stores
+// and clusters, where only the operator knows how to inject a fault. They can be added to the
+// faults of any real-time target.
 //
 // Invariants:
-//  I1. What a fault did is undone however the run ends, except by kill -9, and even if the command
-//  of the fault failed, since it may have done a part of its work.
-//  I2. Nothing is undone before the command of the fault has ended.
+//  I1. A fault is undone however the run ends, except by kill -9. It is undone even if its command
+//      failed, because the command may have had a partial effect.
+//  I2. A fault is not undone before its command has exited.
 
 import assert from "node:assert";
 import { formatCommand } from "../../reports/text/format.ts";
@@ -20,24 +20,29 @@ import { ScheduledFaults } from "./scheduled-faults.ts";
 
 const ANSWER_SECONDS = 60;
 const ASK_EVERY_MS = 100;
-/** Keys that must be read again; more than one, since they may be on different servers. */
+/**
+ * Number of keys read to check that the store has recovered. One is not enough, because keys may be
+ * on different servers.
+ */
 const KEYS_ASKED = 32;
 
 interface CommandParts {
   readonly timer: Timer;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
-  /** An existing folder for the time of the run. */
+  /** A directory that exists for the duration of the run. */
   readonly dir: string;
-  /** Gets what could not be undone, since an interrupted run has no row that says it. */
+  /**
+   * Reports a fault that could not be undone, because an interrupted run has no row to record it.
+   */
   readonly warn: (line: string) => void;
 }
 
 class CommandFaults extends ScheduledFaults {
   readonly #parts: CommandParts;
-  /** Faults that have begun, and are not undone. */
+  /** Faults that have been injected and not yet undone. */
   readonly #hurting = new Set<RunFault>();
-  /** Commands that end with this process, unlike those that undo. */
+  /** The running fault commands. Unlike undo commands, they are killed when this process exits. */
   readonly #running = new Set<RunningCommand>();
   readonly #onAbort = () => {
     for (const command of this.#running) command.stop();
@@ -61,7 +66,7 @@ class CommandFaults extends ScheduledFaults {
     super.begin(faults);
   }
 
-  /** Undoes all faults too. */
+  /** Stops injecting faults, and undoes all active faults. */
   override end(): Promise<void> {
     this.#ended ??= this.#end();
     return this.#ended;
@@ -76,7 +81,7 @@ class CommandFaults extends ScheduledFaults {
     try {
       await command.ended;
     } catch (error) {
-      // Then it was this process that ended it.
+      // After an abort the failure is expected, because this process stopped the command.
       if (!this.#parts.signal.aborted) throw error;
     } finally {
       this.#running.delete(command);
@@ -93,31 +98,31 @@ class CommandFaults extends ScheduledFaults {
     this.#parts.signal.removeEventListener("abort", this.#onAbort);
   }
 
-  /** Faults that must be undone, the latest first. */
+  /** Returns the faults that must still be undone, most recent first. */
   #left(): RunFault[] {
     return [...this.#hurting].filter(({ undo }) => undo !== undefined).reverse();
   }
 
   async #undo(fault: RunFault): Promise<void> {
-    // From here on the command goes on by itself, even if this process ends.
+    // From here on the undo command runs independently, even if this process exits.
     this.#hurting.delete(fault);
     try {
       await new RunningCommand(fault.undo!, this.#parts).ended;
     } catch (error) {
-      this.#parts.warn(`a fault is not undone, see to it: ${(error as Error).message}`);
+      this.#parts.warn(`cannot undo a fault: ${(error as Error).message}; undo it manually`);
       throw error;
     }
   }
 }
 
-/** Adds the commands among the faults of a run to its target. */
+/** Wraps a target so that it also injects the run's command faults. */
 export function withCommands(
   target: RunTarget,
   faults: readonly RunFault[],
   parts: CommandParts & { readonly mayRun: boolean },
 ): RunTarget {
   if (!faults.some(isCommand)) return target;
-  assert(parts.mayRun, "commands run only with --allow-commands");
+  assert(parts.mayRun, "command faults require --allow-commands");
   const commands = new CommandFaults(parts);
   return {
     ...target,
@@ -142,7 +147,10 @@ function isCommand({ kind }: RunFault): boolean {
   return kind === "command";
 }
 
-/** Rejects with STORE_UNREACHABLE if the store takes too long. Does not wait after Ctrl-C. */
+/**
+ * Waits until the store serves reads again. Rejects with STORE_UNREACHABLE on a timeout, and
+ * returns immediately after Ctrl-C.
+ */
 async function untilAnswers(
   { client, oracle }: JudgedStore,
   { timer, signal }: CommandParts,
@@ -169,12 +177,12 @@ async function untilAnswers(
 }
 
 function silent({ message }: Error): StoreError {
-  const cure = "give the fault a command that undoes it, `undo`";
-  const what = `the store does not answer ${ANSWER_SECONDS} s after the last fault`;
-  return new StoreError("STORE_UNREACHABLE", `${what} (${message}): ${cure}`);
+  const cure = "add an `undo` command to the fault";
+  const what = `the store is still not responding ${ANSWER_SECONDS} s after the last fault`;
+  return new StoreError("STORE_UNREACHABLE", `${what} (${message}); ${cure}`);
 }
 
-/** Faults as rows have them: a command is one text there, without passwords. */
+/** Converts faults to the form stored in rows, where a command is one string without passwords. */
 export function toldFaults(faults: readonly RunFault[]) {
   return faults.map(({ run, undo: _, ...fault }) => {
     const of = run === undefined ? [...fault.of] : [formatCommand(commandWithoutPasswords(run))];

@@ -1,4 +1,5 @@
-// A row with the settings of a run, and without figures: of a run that failed, or measured nothing.
+// Creates a row with a run's settings but no measurements, for a run that failed or measured
+// nothing.
 
 import type { Loop, Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";

@@ -1,5 +1,5 @@
-// The load of a store comes from this thread, from several threads of it, from several processes on
-// this machine, or from agents on others.
+// The sources of a store's load: this thread, several threads of this process, several processes on
+// this machine, or agents on other machines.
 
 import type { Agents } from "../agents/agents.ts";
 import { Generators, type GeneratorThreads } from "../agents/generators.ts";
@@ -9,7 +9,7 @@ import type { PlannedRun } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
 
 export interface LoadSources {
-  /** Undefined if this thread sends everything, and so can tell which reads are stale. */
+  /** Undefined if this thread sends all the load, in which case it can detect stale reads. */
   readonly measure?: MeasureShared;
   readonly end: () => Promise<void>;
 }
@@ -17,9 +17,9 @@ export interface LoadSources {
 interface Senders {
   readonly run: Pick<PlannedRun, "cores" | "engine">;
   readonly agents?: Agents | undefined;
-  /** Threads that send the load of an engine, and stay for the next. The default is new ones. */
+  /** The threads that generate an engine's load, reused across runs. Default: new threads. */
   readonly threads?: GeneratorThreads | undefined;
-  /** Files of the certificate for a running cluster. */
+  /** The location of the TLS certificate files for an existing cluster. */
   readonly tls?: string | undefined;
   readonly onOutput?: OnOutput | undefined;
 }
@@ -27,7 +27,8 @@ interface Senders {
 /**
  * Starts the threads or processes that send the load, if any.
  *
- * @param place undefined for an engine, which only threads of this process can use.
+ * @param place where the load is sent; undefined for an engine, which only threads of this process
+ *        can use.
  */
 export async function startLoadSources(
   { run: { cores, engine }, agents: others, threads, tls, onOutput }: Senders,

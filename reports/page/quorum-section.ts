@@ -1,5 +1,5 @@
-// The panel "What each quorum costs and gives": one line per setting with its cost in throughput
-// and latency, and its benefit in fresh reads, kept writes and answered requests.
+// The quorum section of the report: one table row per quorum setting, with its cost (throughput and
+// latency) and its benefit (fewer stale reads, fewer lost writes, higher availability).
 
 import { overlapOf } from "../analysis/acknowledgements.ts";
 import { describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
@@ -36,7 +36,7 @@ import { problemNote } from "./problem-note.ts";
 interface Column {
   readonly name: string;
   readonly text: (row: Row) => string;
-  /** The value in a sentence, for when all settings share it. */
+  /** Formats the value for the sentence above the table, used when all settings have that value. */
   readonly shared?: (text: string) => string;
 }
 
@@ -46,7 +46,10 @@ const primaries = (name: "pr" | "pw"): Column => ({
   shared: (count) => `${name.toUpperCase()} ${count}`,
 });
 
-/** Shown as columns behind the figures where they differ, else in a sentence above the table. */
+/**
+ * A parameter that differs between the settings gets a column after the metrics. The rest are
+ * listed in a sentence above the table.
+ */
 const SETTINGS: readonly Column[] = [
   { name: "N", text: ({ cluster }) => String(cluster!.n), shared: (n) => `N ${n}` },
   {
@@ -76,7 +79,7 @@ const SETTINGS: readonly Column[] = [
   {
     name: "Conflicts",
     text: (row) => (isOfOthers(row) ? ABSENT : row.cluster!.conflicts),
-    shared: (policy) => `conflicts by ${policy}`,
+    shared: (policy) => `conflict resolution ${policy}`,
   },
   {
     name: "Quorum",
@@ -104,7 +107,7 @@ const SETTINGS: readonly Column[] = [
     shared: (count) => `${count} clients`,
   },
   {
-    name: "Clients in",
+    name: "Clients by data centre",
     text: ({ cluster }) => {
       const seats = Object.entries(cluster!.clients ?? {});
       return seats.map(([dc, count]) => `${dc} ${formatCount(count)}`).join(", ") || ABSENT;
@@ -112,15 +115,15 @@ const SETTINGS: readonly Column[] = [
     shared: (seats) => `clients in ${seats}`,
   },
   {
-    name: "Offered, ops/s",
+    name: "Offered load, ops/s",
     text: ({ loop }) => (loop.kind === "open" ? formatRate(loop.ratePerSec) : ABSENT),
     shared: (rate) => `${rate} ops/s offered`,
   },
-  { name: "Ran", text: ({ target }) => (target === undefined ? ABSENT : targetText(target)) },
+  { name: "Target", text: ({ target }) => (target === undefined ? ABSENT : targetText(target)) },
   {
     name: "Network",
     text: ({ cluster }) => cluster!.latency ?? ABSENT,
-    shared: (model) => `network latencies of ${model}`,
+    shared: (model) => `network latency model ${model}`,
   },
   {
     name: "Faults",
@@ -142,43 +145,58 @@ const COSTS: readonly Figure[] = [
 ];
 const LOST: Figure = { name: "Lost updates", read: of((s) => s.lostUpdates), format: formatCount };
 const STALE_FOR: Figure = {
-  name: "Stale for, p50",
+  name: "Staleness, p50",
   read: of((each) => each.behindMs?.p50),
   format: formatDuration,
 };
 const WITH_LOSS: Figure = {
-  name: "Stale with a loss",
+  name: "Stale reads in a partition",
   read: of(({ withLoss }) => {
     return withLoss?.reads ? (100 * withLoss.staleReads) / withLoss.reads : undefined;
   }),
   format: percent,
 };
 const WITH_LOSS_FOR: Figure = {
-  name: "for, p50",
+  name: "Staleness in a partition, p50",
   read: of(({ withLoss }) => withLoss?.behindMs?.p50),
   format: formatDuration,
 };
 const ANSWERED: Figure = {
-  name: "Available",
+  name: "Availability",
   read: ({ availability }) => (availability === undefined ? undefined : 100 * availability),
   format: percent,
 };
 
-/** Figures about what reads missed, shown in a separate table. */
+/** Detailed staleness metrics, shown in a separate table. */
 const MISSED: readonly Figure[] = [
-  { name: "Reads judged", read: of((each) => each.reads), format: formatCount },
+  { name: "Reads checked", read: of((each) => each.reads), format: formatCount },
   { name: "Stale", read: of((each) => each.staleReads), format: formatCount },
-  { name: "Writes behind, at worst", read: of((s) => s.versionsBehindMax), format: formatCount },
-  { name: "Out of date for, p50", read: of((s) => s.behindMs?.p50), format: formatDuration },
+  { name: "Versions behind, max", read: of((s) => s.versionsBehindMax), format: formatCount },
+  {
+    name: "Staleness, p50",
+    read: of((s) => s.behindMs?.p50),
+    format: formatDuration,
+  },
   { name: "p99", read: of((each) => each.behindMs?.p99), format: formatDuration },
-  { name: "longest", read: of((each) => each.behindMs?.max), format: formatDuration },
+  { name: "max", read: of((each) => each.behindMs?.max), format: formatDuration },
   { name: "Writes acknowledged", read: of((each) => each.writes), format: formatCount },
-  { name: "of them missed by a read", read: of((s) => s.writesMissed), format: formatCount },
-  { name: "Own writes missed", read: of((each) => each.ownWritesMissed), format: formatCount },
-  { name: "Reads gone back", read: of((each) => each.readsGoneBack), format: formatCount },
+  { name: "Writes missed by a read", read: of((s) => s.writesMissed), format: formatCount },
+  {
+    name: "Read-your-writes violations",
+    read: of((each) => each.ownWritesMissed),
+    format: formatCount,
+  },
+  {
+    name: "Monotonic-reads violations",
+    read: of((each) => each.readsGoneBack),
+    format: formatCount,
+  },
 ];
 
-/** Stale reads in percent by data centre of the reader; none with a single data centre. */
+/**
+ * Returns one column per data centre with the percentage of its clients' reads that were stale.
+ * Empty if there is only one data centre.
+ */
 function staleByCentre(lines: readonly QuorumLine[]): Figure[] {
   const named = lines.flatMap(({ rows }) => {
     return rows.flatMap(({ staleness }) => Object.keys(staleness?.centres ?? {}));
@@ -194,18 +212,21 @@ function staleByCentre(lines: readonly QuorumLine[]): Figure[] {
 }
 
 interface QuorumSection {
-  /** The fastest setting without stale reads; absent where there is none to name. */
+  /**
+   * The text that names the fastest setting without stale reads; undefined if there is no such
+   * setting or the settings are not comparable.
+   */
   readonly answer: string | undefined;
-  /** A line for each setting. */
+  /** The main table, with one row per setting. */
   readonly table: Markup;
-  /** What goes below it. */
+  /** The staleness details shown below the main table. */
   readonly more: Markup;
   readonly charts: readonly ChartSpec[];
 }
 
 /**
- * Absent when no cluster had its reads judged.
- * @param shown sentences that the page already has, and that are not repeated
+ * Returns undefined if no cluster had its reads checked for staleness.
+ * @param shown warnings that already appear on the page and must not be repeated
  */
 export function quorumSection(
   lines: readonly QuorumLine[],
@@ -218,7 +239,7 @@ export function quorumSection(
   const isForAll = same.every(({ text }) => {
     return new Set(lines.map((line) => text(firstRow(line)))).size === 1;
   });
-  const where = isForAll ? "for all" : "wherever it applies";
+  const where = isForAll ? "for all settings" : "for all settings that have the parameter";
   const shared = same
     .map(({ shared: say, ...column }) => ({ say, text: valuesOf(column, lines)[0] }))
     .filter((each): each is { say: Column["shared"]; text: string } => each.text !== undefined)
@@ -228,15 +249,20 @@ export function quorumSection(
   const paragraphs = warnings.map((warning) => html`<p>${warning}</p>`);
   const table = html`${paragraphs}${figure}<div id="quorums">
 <p class="conditions">The same ${where}: ${shared.join(" · ")}</p>
-<p class="legend-text">Median over the runs, lowest to highest run below it; of stale reads the
-range is that of their 95 % intervals. Stale: the read missed a write that was acknowledged before
-it began.</p>
+<p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
+For stale reads, the range spans the 95 % confidence intervals. A read is stale if it missed a write
+that was acknowledged before the read began.</p>
 ${costTable(lines)}</div>`;
   const more = html`${missedTable(lines)}`;
-  return { answer: answer(lines), table, more, charts: chart === undefined ? [] : [chart] };
+  return {
+    answer: describeBestSetting(lines),
+    table,
+    more,
+    charts: chart === undefined ? [] : [chart],
+  };
 }
 
-/** Acknowledged writes that the store lost, over all runs of a setting. */
+/** Counts the acknowledged writes that the store lost, over all runs of a setting. */
 function goneOf({ rows }: QuorumLine): number {
   return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
 }
@@ -245,8 +271,11 @@ function isContradicted({ rows }: QuorumLine): boolean {
   return rows.some(({ staleness }) => staleness !== undefined && isFarFromPrediction(staleness));
 }
 
-/** The fastest setting that missed and lost nothing, beside the fastest of all. */
-function answer(lines: readonly QuorumLine[]): string | undefined {
+/**
+ * Names the fastest setting without stale reads or lost writes, and the fastest setting overall if
+ * that is a different one.
+ */
+function describeBestSetting(lines: readonly QuorumLine[]): string | undefined {
   const judged = lines.filter(({ stale }) => stale !== undefined);
   if (new Set(judged.map(({ set }) => set)).size !== 1) return undefined;
   const rate = ({ rows }: QuorumLine) => spread(rows.map(rateOf))?.median ?? 0;
@@ -267,15 +296,18 @@ function answer(lines: readonly QuorumLine[]): string | undefined {
   const but = [
     ...(stale > 0 ? [`${percent(stale)} of its reads were stale${ageText(fastest)}`] : []),
     ...(stale === 0 && isContradicted(fastest) ? ["the model predicts stale reads for it"] : []),
-    ...(gone > 0 ? [`${formatCount(gone)} acknowledged writes were gone at the end`] : []),
+    ...(gone > 0 ? [`${formatCount(gone)} acknowledged writes were lost`] : []),
   ].join(", and ");
   const isAhead = ranking.compare(fastest.group, sound.group).verdict === "better";
   const isFaster = isRanked ? isAhead : sound !== fastest;
-  const more = isFaster ? ` The fastest of all: ${told(fastest)}, but ${but}.` : "";
+  const more = isFaster ? ` Fastest overall: ${told(fastest)}, but ${but}.` : "";
   const lost = judged.some((line) => goneOf(line) > 0) ? " or lost writes" : "";
-  const first = `The fastest without stale reads${lost}: ${told(sound)}.${more}`;
+  const first = `Fastest setting without stale reads${lost}: ${told(sound)}.${more}`;
   if (!isRanked && sorted.length > 1) {
-    return `${first} This order may be chance: a ranking needs ${RANKING_RUNS_MIN} runs of each.`;
+    return (
+      `${first} This order may be due to chance: a ranking ` +
+      `requires ${RANKING_RUNS_MIN} runs each.`
+    );
   }
   const pairs = rivals.map(({ subject, group }) => {
     return { name: subject.name, ...ranking.compare(sound.group, group) };
@@ -288,10 +320,13 @@ function answer(lines: readonly QuorumLine[]): string | undefined {
     return [`inconclusive against ${names}; ${describeRunsNeeded(tied)}`];
   });
   if (ties.length === 0) return first;
-  return `No leader without stale reads${lost}: ${told(sound)}, is ${ties.join(", and ")}.${more}`;
+  return (
+    `No clear winner without stale reads${lost}: ${told(sound)}, is ` +
+    `${ties.join(", and ")}.${more}`
+  );
 }
 
-/** How old the values of stale reads were. */
+/** Describes how far out of date the stale reads were, as a clause to append to a sentence. */
 function ageText({ rows }: QuorumLine): string {
   const median = spread(rows.map(({ staleness }) => staleness?.behindMs?.p50))?.median;
   return median === undefined ? "" : `, half of them by more than ${formatDuration(median)}`;
@@ -299,8 +334,8 @@ function ageText({ rows }: QuorumLine): string {
 
 function chartCaption(lines: readonly QuorumLine[]): string {
   const error = predictionError(lines);
-  const measured = "Bar: measured, with its 95 % interval.";
-  if (error === undefined) return `${measured} Nothing was predicted for these settings.`;
+  const measured = "Bar: measured value, with its 95 % confidence interval.";
+  if (error === undefined) return `${measured} There is no prediction for these settings.`;
   const sources = lines.flatMap(({ rows }) => rows.map((row) => row.staleness?.predicted?.from));
   const from = [...new Set(sources)].filter((source) => source !== undefined).join("; ");
   const off = `Predictions are off by ${formatDigits(error)} percentage points (RMSE)`;
@@ -315,7 +350,7 @@ function differs(column: Column, lines: readonly QuorumLine[]): boolean {
   return valuesOf(column, lines).length > 1;
 }
 
-/** The different values of those that have the setting: a store without it differs in nothing. */
+/** Returns the distinct values of a parameter, ignoring stores that do not have the parameter. */
 function valuesOf({ text }: Column, lines: readonly QuorumLine[]): string[] {
   return [...new Set(lines.map((line) => text(firstRow(line))))].filter(
     (value) => value !== ABSENT,
@@ -342,7 +377,7 @@ function costTable(lines: readonly QuorumLine[]): Markup {
     const name = html`<th scope="row">${subjectName(line.subject)}${notes}</th>`;
     if (line.rows.length === 0) {
       return html`<tr>${name}<td class="t" colspan="${figures.length + after.length}">
-failed: no figures</td>${cells}</tr>`;
+failed: no results</td>${cells}</tr>`;
     }
     const { stale, predicted } = line;
     const expected = html`<td>${predicted === undefined ? ABSENT : percent(predicted)}</td>`;
@@ -370,7 +405,7 @@ function missedTable(lines: readonly QuorumLine[]): Markup {
     (line) => html`<tr><th scope="row">${subjectName(line.subject)}</th>
 ${figures.map((figure) => figureCell(line, figure))}</tr>`,
   );
-  return html`<details class="figures"><summary>What reads missed, in full</summary>
+  return html`<details class="figures"><summary>Staleness details</summary>
 <div class="scroll" tabindex="0">
 <table class="quorums"><thead><tr><th>Setting</th>${head}</tr></thead>
 <tbody>${rows}</tbody></table></div></details>`;

@@ -1,9 +1,10 @@
-// The report: one self-contained HTML file, for the screen and for print.
+// The report: one self-contained HTML file, for the screen and for print. It has three parts:
 //
-//  1. The answer with one table, then reasons to doubt it.
-//  2. Engines, then clusters: what was measured, folded but for what compares them all. No table
-//     and no chart has both, as most clusters run in virtual time.
-//  3. How it was measured.
+//  1. The conclusion with one summary table, followed by caveats.
+//  2. The measurements of engines, then of clusters. Details are collapsed; only the overall
+//     comparisons are expanded. No table or chart mixes engines and clusters, because most clusters
+//     run in virtual time.
+//  3. The methodology.
 
 import { measuredOf } from "../analysis/computed.ts";
 import { coresLines } from "../analysis/cores.ts";
@@ -44,14 +45,14 @@ import { sweepSection } from "./sweep-section.ts";
 import { type Detail, detailFor, detailNote } from "./thinning.ts";
 
 export interface ReportOptions {
-  /** Title of the page; the default is that of the result or of the comparison. */
+  /** Title of the page. Defaults to the result's title, or "Comparison of N results". */
   readonly title?: string;
-  /** Labels of the results, in their order; the default is title and start. */
+  /** One label per result, in the same order. Defaults to each result's title and start time. */
   readonly labels?: readonly string[];
 }
 
 /**
- * The report of one result, or the comparison of several, as an HTML document.
+ * Renders the report of one result, or the comparison of several, as an HTML document.
  *
  * @param results at least one.
  * @throws ReportError REPORT_HISTOGRAM when a histogram in a result cannot be decoded.
@@ -61,12 +62,15 @@ export function reportHtml(results: readonly Result[], options: ReportOptions = 
   return htmlPage(title, body, charts);
 }
 
-/** The charts of the report, in its order. @throws ReportError as `reportHtml` */
+/** Returns the charts of the report in page order. @throws ReportError as `reportHtml` does */
 export function reportCharts(results: readonly Result[]): readonly ChartSpec[] {
   return partsOf(results, {}).charts;
 }
 
-/** The charts of one metric: over each swept setting, or else as bars for each comparison set. */
+/**
+ * Returns the charts of one metric: a line chart per swept setting or, if no setting was swept, a
+ * bar chart per comparison set.
+ */
 export function metricCharts(result: Result, metric: Metric): readonly ChartSpec[] {
   const measured = measuredOf(result);
   const labels = labelResults([result]);
@@ -130,7 +134,10 @@ ${methodSection(results, labels)}
   return { title, body, charts };
 }
 
-/** Rows with a target are compared only with others of the same target. */
+/**
+ * Returns whether the set compares clusters. Rows with a target are only ever compared with rows
+ * that have the same target.
+ */
 function isOfClusters({ groups }: ComparisonSet): boolean {
   return groups.every(
     ({ rows }) => rows[0]!.cluster !== undefined && rows[0]!.target !== undefined,
@@ -145,7 +152,7 @@ function areVirtual(verdicts: readonly SetVerdict[]): boolean {
   return verdicts.every(({ set }) => isVirtual(set.groups));
 }
 
-/** Of simulated clusters the answer is the fastest setting without stale reads. */
+/** For simulated clusters, the report's conclusion is the fastest setting without stale reads. */
 function answerOfClusters(
   { answer, table }: NonNullable<ReturnType<typeof quorumSection>>,
   verdicts: readonly SetVerdict[],
@@ -164,7 +171,7 @@ interface Facts {
   readonly detail: Detail;
 }
 
-/** Everything about the engines, or about the clusters. */
+/** Renders the whole section on engines, or the whole section on clusters. */
 function partOf(
   id: "engines" | "clusters",
   title: string,
@@ -175,7 +182,7 @@ function partOf(
   if (verdicts.length === 0 && first.every((each) => each === undefined))
     return { markup: html``, charts: [] };
   const sets = verdicts.map(({ set }) => set);
-  // Latencies below the step of the clock mean nothing, and a log axis has no 0.
+  // Latencies below the clock resolution are meaningless, and a log axis cannot show 0.
   const floorNs = Math.max(1, ...results.map((result) => result.environment.clockStepNs));
   const findChoice = (set: ComparisonSet) => {
     return results.length === 1 ? choiceOf(results[0]!, set) : undefined;
@@ -212,7 +219,7 @@ function header(title: string, results: readonly Result[]): Markup {
   const { cpuModel, cores, node, platform } = first.environment;
   const end =
     resumeTimes(first).length > 0
-      ? `resumed until ${formatInstant(first.finishedAt)}`
+      ? `resumed, finished ${formatInstant(first.finishedAt)}`
       : formatDuration(tookMs);
   const when = `${formatInstant(first.startedAt)}, ${end}`;
   const machine = `${cpuModel}, ${cores} cores, ${platform}, Node ${node.replace(/^v/, "")}`;
@@ -220,7 +227,10 @@ function header(title: string, results: readonly Result[]): Markup {
   return pageHeader(title, meta);
 }
 
-/** Runs in which nothing went wrong are folded: there may be many, and they say the same. */
+/**
+ * Renders the consistency checks. Runs without anomalies are collapsed, because there may be many
+ * and their text is the same.
+ */
 function judgedList(results: readonly Result[]): Markup | undefined {
   const judged = results.flatMap(judgements);
   if (judged.length === 0) return undefined;
@@ -234,7 +244,7 @@ function judgedList(results: readonly Result[]): Markup | undefined {
   const sound = judged.filter(({ isSound }) => isSound);
   const runs = sound.length === 1 ? "1 run" : `${sound.length} runs`;
   const inside = "no acknowledged write was lost, and no read was stale";
-  return html`<section id="judged"><h2>What was promised, and what was seen</h2>
+  return html`<section id="judged"><h2>Promised and observed consistency</h2>
 ${list(judged.filter(({ isSound }) => !isSound))}
 ${sound.length === 0 ? undefined : panel("judged-sound", runs, inside, list(sound))}</section>`;
 }
@@ -243,7 +253,7 @@ function warningList(warnings: readonly string[]): Markup | undefined {
   if (warnings.length === 0) return undefined;
   const items = warnings.map((text) => html`<li>${text}</li>`);
   return html`<div class="warnings" role="note" id="warnings">
-<h2>Before you believe the figures</h2><ul>${items}</ul></div>`;
+<h2>Caveats</h2><ul>${items}</ul></div>`;
 }
 
 function thinned(note: string | undefined): Markup | undefined {

@@ -1,6 +1,6 @@
-// The top of a report that has engines, clusters or other databases beside each other: the
-// answer, and one table with what each did and what it may lose. It has few columns, so that a
-// phone shows them all.
+// The top of a report that runs the same workload on a mix of engines, clusters and external
+// databases: the conclusion, and one table with each store's performance and the failures in which
+// it may lose data. The table has few columns so that it fits on a phone.
 
 import { lossOf } from "../analysis/acknowledgements.ts";
 import { type Group, type Spread, spread } from "../analysis/groups.ts";
@@ -44,7 +44,7 @@ function workBody({ set, places }: SetVerdict, isTitled: boolean): Markup {
   return html`<tbody>${title}${rows}</tbody>`;
 }
 
-/** @param highest rate of all stores, which has the longest bar */
+/** @param highest the highest throughput of all stores, which gets the full-width bar */
 function storeRow(group: Group, isFastest: boolean, highest: number): Markup {
   const { subject, rows } = group;
   const first = rows[0]!;
@@ -82,7 +82,10 @@ function rangeCell(
   return html`<td>${format(figure.median)}${range}${bar}</td>`;
 }
 
-/** What these runs lost, or read too late: none of it is said of a store that was not judged. */
+/**
+ * Renders the lost writes and stale reads observed in these runs. Renders nothing for a store whose
+ * reads were not checked.
+ */
 function seenLost(rows: readonly Row[]): Markup | undefined {
   const sum = (of: (row: Row) => number | undefined) => {
     return rows.reduce((total, row) => total + (of(row) ?? 0), 0);
@@ -100,11 +103,13 @@ function legend(works: readonly SetVerdict[], cores: number): string {
   const rows = works.flatMap(({ set }) => set.groups.flatMap((group) => group.rows));
   const [first] = works as [SetVerdict];
   const isHere = rows.some(({ target }) => target === "processes");
-  const here = `The nodes of the cluster shared the ${cores} cores of this machine with the load.`;
+  const here = `The cluster nodes shared this machine's ${cores} cores with the load generator.`;
   return [
-    "Median over the runs, lowest to highest below it.",
-    ...(works.length === 1 ? [`All with ${first.set.conditions.replaceAll(" · ", ", ")}.`] : []),
-    "What may be lost: as if each server had a machine of its own.",
+    "Each cell shows the median over the runs, with the min–max range below it.",
+    ...(works.length === 1
+      ? [`All stores ran with ${first.set.conditions.replaceAll(" · ", ", ")}.`]
+      : []),
+    "The data loss column assumes that each server runs on its own machine.",
     ...(isHere ? [here] : []),
   ].join(" ");
 }

@@ -1,5 +1,6 @@
-// Charts of what engines and the system reported about once a second: size, debt, amplification,
-// processor and device. A counter is drawn by its growth between two samples.
+// Charts of the statistics sampled from the engines and the operating system about once a second:
+// size, compaction debt, amplification, CPU usage and device I/O. A counter is plotted as its
+// increase between consecutive samples.
 
 import type { ComparisonSet } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
@@ -10,11 +11,11 @@ import { type Points, type TimeChartPlan, timeChart } from "./time-charts.ts";
 const SAMPLED: readonly (readonly [field: string, name: string, dash: ChartSeries["dash"]])[] = [
   ["diskBytes", "on disk", "solid"],
   ["memoryBytes", "in memory", "dashed"],
-  ["compactionDebtBytes", "debt", "dotted"],
-  ["deadBytes", "dead", "dash-dotted"],
+  ["compactionDebtBytes", "compaction debt", "dotted"],
+  ["deadBytes", "dead data", "dash-dotted"],
 ];
 
-/** What is written to files for each byte that users write, by purpose, in each interval. */
+/** Charts the bytes written to files per user byte written in each interval, by purpose. */
 export function writtenChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
   const names = rows.flatMap(({ samples = [] }) => Object.keys(samples.at(-1)?.stats ?? {}));
@@ -36,7 +37,7 @@ export function writtenChart(set: ComparisonSet): LineChart | undefined {
 
 const WRITTEN = "bytesWritten.";
 
-/** Bytes read for each byte that users read, and size on disk over that of the data. */
+/** Charts the bytes read from files per user byte read, and the size on disk per byte of data. */
 export function readChart(set: ComparisonSet): LineChart | undefined {
   const spaceOf = (row: Row): Points => {
     const { dataBytes } = row;
@@ -57,7 +58,7 @@ export function readChart(set: ComparisonSet): LineChart | undefined {
   });
 }
 
-/** Names of all figures that engines share, or that are not theirs. */
+/** Statistics that are common to all engines or come from the operating system. */
 const SHARED: ReadonlySet<string> = new Set([
   ...["keys", "userBytesWritten", "userBytesRead", "bytesWritten", "bytesRead", "memoryBytes"],
   ...["cacheHits", "cacheMisses", "stalls", "stallNs"],
@@ -66,24 +67,24 @@ const SHARED: ReadonlySet<string> = new Set([
   ...["cpuNs", "deviceBytesRead", "deviceBytesWritten"],
 ]);
 
-/** What only some engine reports, as one of the user's own. */
+/** Charts the statistics that are specific to an engine, such as a user-supplied one. */
 export function ownChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
   const names = rows.flatMap(({ samples = [] }) => Object.keys(samples.at(-1)?.stats ?? {}));
   const own = [...new Set(names)].filter((name) => !SHARED.has(name) && !name.startsWith(WRITTEN));
   return timeChartOf(set, {
     id: "own",
-    title: "Figures of single engines over time",
+    title: "Engine-specific statistics over time",
     y: "count",
     figures: own.map((name) => ({ name, dash: "solid", points: (row) => samplePoints(row, name) })),
   });
 }
 
-/** Processors that were busy. */
+/** Charts CPU usage as the number of busy cores. */
 export function processorChart(set: ComparisonSet): LineChart | undefined {
   return intervalChart(set, {
     id: "processor",
-    title: "Busy processors over time",
+    title: "Busy CPU cores over time",
     y: "times",
     figures: [["cpuNs", "busy", "solid"]],
     size: 1e9,
@@ -93,7 +94,7 @@ export function processorChart(set: ComparisonSet): LineChart | undefined {
 export function deviceChart(set: ComparisonSet): LineChart | undefined {
   return intervalChart(set, {
     id: "device",
-    title: "Bytes per second of the device over time",
+    title: "Device I/O over time, bytes per second",
     y: "bytes",
     figures: [
       ["deviceBytesWritten", "written", "solid"],
@@ -103,15 +104,15 @@ export function deviceChart(set: ComparisonSet): LineChart | undefined {
 }
 
 interface IntervalPlan extends Pick<TimeChartPlan, "id" | "title" | "y"> {
-  /** Counters, their names, and their dashes. */
+  /** The counters to plot, each as statistic name, label and dash style. */
   readonly figures: readonly (readonly [string, string, ChartSeries["dash"]])[];
-  /** The counter by whose growth that of the others is divided; the default is the time. */
+  /** The counter whose increase is the denominator. Defaults to the elapsed seconds. */
   readonly per?: string;
-  /** Divisor of the counters. Default: 1. */
+  /** Constant divisor that converts the counters to the chart's unit. Default: 1. */
   readonly size?: number;
 }
 
-/** How fast counters grow between two samples; absent when no engine has them. */
+/** Charts the increase of counters between samples. Returns undefined if no engine has them. */
 function intervalChart(set: ComparisonSet, plan: IntervalPlan): LineChart | undefined {
   const { figures: counters, per, size = 1, ...chart } = plan;
   const figures = counters.map(([field, name, dash]) => {
@@ -120,7 +121,9 @@ function intervalChart(set: ComparisonSet, plan: IntervalPlan): LineChart | unde
   return timeChartOf(set, { ...chart, figures });
 }
 
-/** Of stores, with events, and without figures that none of them has. */
+/**
+ * Charts the stores (not the harness) with their events, omitting metrics that no store reports.
+ */
 function timeChartOf(
   set: ComparisonSet,
   { figures, ...chart }: Pick<TimeChartPlan, "id" | "title" | "y" | "figures">,
@@ -139,14 +142,16 @@ function growthPoints(row: Row, field: string, per: string | undefined, size: nu
     const grownBy = (name: string) => (stats[name] ?? Number.NaN) - (before.stats[name] ?? 0);
     const divisor = per === undefined ? (atMs - before.atMs) / 1000 : grownBy(per);
     const value = grownBy(field) / size / divisor;
-    // Counters may begin after the warm-up, or anew with another process.
+    // A counter may first appear after the warm-up, or reset when a new process starts.
     if (!(before.stats[field] !== undefined && divisor > 0 && value >= 0)) return;
     points.push(significant(atMs / 1000), significant(value));
   });
   return { points, errorsAt: [] };
 }
 
-/** Bytes over time as the engines report them; absent when none reports any. */
+/**
+ * Charts the sizes in bytes that the engines report. Returns undefined if no engine reports any.
+ */
 export function sampledChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
   const figures = SAMPLED.map(([field, name, dash]) => {
@@ -156,7 +161,7 @@ export function sampledChart(set: ComparisonSet): LineChart | undefined {
     { ...set, groups: storesOf(set) },
     {
       id: "sampled",
-      title: "Disk, memory and debt over time",
+      title: "Disk usage, memory and compaction debt over time",
       y: "bytes",
       yLog: false,
       figures: figures.filter(({ points }) => rows.some((row) => points(row).points.length > 0)),

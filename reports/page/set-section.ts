@@ -69,9 +69,9 @@ interface SetSection {
 }
 
 /**
- * @param choice the answer for this workload, which takes the place of the verdict.
- * @param floorNs smallest step of the clock; shorter latencies are drawn at it.
- * @param detail how much of the runs the charts show.
+ * @param choice the recommendation for this workload, which replaces the verdict.
+ * @param floorNs the clock resolution; shorter latencies are drawn at this value.
+ * @param detail the level of detail of the charts.
  */
 export function setSection(
   { set, text }: SetVerdict,
@@ -80,7 +80,7 @@ export function setSection(
   detail: Detail,
 ): SetSection {
   const thin = thinSet(set, detail);
-  // The problems are those of all runs, also where a chart shows only the median one.
+  // A store is marked for problems in any of its runs, even if the chart shows only the median run.
   const mark = (shown: ComparisonSet, metric: Metric): ComparisonSet => {
     const groups = shown.groups.map((group, i) => {
       return { ...group, subject: { ...group.subject, name: markName(set.groups[i]!, metric) } };
@@ -118,7 +118,7 @@ ${reasons && html`<ul class="reasons">${reasons}</ul>`}
 ${operationsTable(set)}
 ${notes(set)}
 <div class="charts">${figures || undefined}${eventTables(set, detail.listedMax)}</div>`;
-  const inside = [mixText(set), "each operation, latencies, charts over time"];
+  const inside = [mixText(set), "per-operation results, latencies, charts over time"];
   const markup = panel(set.id, set.title, inside.filter((each) => each !== "").join(": "), body);
   return { markup, charts };
 }
@@ -132,70 +132,75 @@ function barsCaption(set: ComparisonSet): string {
   const range = "the line through the end of a bar spans the lowest to the highest run";
   return repeats(set) > 1
     ? `Median over the runs; ${range}. ${better}${harness(set)}`
-    : `One run each: how far runs differ is not known. ${better}${harness(set)}`;
+    : `One run each, so run-to-run variation is unknown. ${better}${harness(set)}`;
 }
 
-/** The figure of the harness as text, since it has no bar. */
+/** Gives the result of the harness-only baseline as text, because it has no bar. */
 function harness(set: ComparisonSet): string {
   const group = set.groups.find((each) => measuresHarness(each.subject));
   if (group === undefined || set.groups.length === 1) return "";
   const median = rankingFigure(set, group)?.median;
   const text = set.open ? formatNanoseconds(median) : `${formatRate(median)} ops/s`;
-  return ` Without a bar: ${group.subject.name}, the harness alone, ${text}.`;
+  return ` Not shown as a bar: ${group.subject.name} (the harness alone), ${text}.`;
 }
 
 function percentilesCaption(set: ComparisonSet): string {
   const runs = repeats(set) > 1 ? " All runs merged." : "";
   const clocks = set.open
-    ? "Response time (from the intended start) solid, service time (from sending) dashed."
-    : "Service time, from sending to the answer.";
+    ? "Solid: response time (from the intended start). Dashed: service time (from sending)."
+    : "Service time, from sending the request to receiving the response.";
   return `${clocks}${runs} Each curve ends at its slowest operation.`;
 }
 
 function throughputCaption(set: ComparisonSet): string {
-  const offered = set.open ? " The dashed grey line is the load that was offered." : "";
+  const offered = set.open ? " The dashed grey line is the offered load." : "";
   const shown =
-    "Operations finished in each interval; shaded: the warm-up, which no figure counts.";
+    "Operations finished in each interval. Shaded: the warm-up, " +
+    "which is excluded from all metrics.";
   return `${shown}${offered}${crosses(set)}${lanes(set)}${failures(set)}`;
 }
 
 function latencyCaption(set: ComparisonSet): string {
   const clock = timeClock(set) === "response" ? "Response" : "Service";
-  const shown = "time of the operations that finished in each interval; shaded: the warm-up.";
+  const shown = "time of the operations that finished in each interval. Shaded: the warm-up.";
   return `${clock} ${shown}${crosses(set)}${lanes(set)}${failures(set)}`;
 }
 
 function heatCaption(set: ComparisonSet): string {
-  const runs = repeats(set) > 1 ? " The median run of each store." : "";
-  return `The stronger the colour, the more operations took so long then, on a log scale.${runs}`;
+  const runs = repeats(set) > 1 ? " Shows the median run of each store." : "";
+  return (
+    "A stronger colour means more operations with that latency " +
+    `at that time (log scale).${runs}`
+  );
 }
 
 function answeredCaption(set: ComparisonSet): string {
-  const shown = "Of the operations that finished in each interval, those without an error.";
+  const shown = "Percentage of the operations that finished in each interval without an error.";
   return `${shown}${lanes(set)}`;
 }
 
 const WRITTEN_CAPTION =
-  "Bytes written to files for each byte that users wrote in the interval, by what they are for.";
+  "Bytes written to files per user byte written in each interval, by purpose.";
 
 const READ_CAPTION =
-  "Bytes read from files for each byte that users read in the interval, and the size on disk " +
-  "over that of keys and values.";
+  "Read: bytes read from files per user byte read in each interval. Space: size on disk " +
+  "divided by the size of the keys and values.";
 
-const PROCESS_CAPTION = "Of the whole process, or those of all nodes: store and harness.";
+const PROCESS_CAPTION =
+  "Covers the whole process (store and harness), or the processes of all nodes.";
 
 const SAMPLED_CAPTION =
-  "What each engine said of itself at the start and the end, and about once a second between them.";
+  "Statistics reported by each engine at the start, at the end and about once a second in between.";
 
 function lanes(set: ComparisonSet): string {
   const rows = set.groups.flatMap((group) => group.rows);
   const faults = rows.some((row) => (row.faults?.length ?? 0) > 0)
-    ? " Grey shade: what was done to the cluster on purpose."
+    ? " Grey shading: faults injected into the cluster."
     : "";
   if (rows.every((row) => row.events === undefined)) return faults;
   const stalls = rows.some((row) => row.events?.some((event) => event.kind === "stall"));
-  const shaded = stalls ? " Red shade: somebody waits in a stall." : "";
-  const told = "Under the lines: what the engines did by themselves, from begin to end.";
+  const shaded = stalls ? " Red shading: operations are waiting in a stall." : "";
+  const told = "Below the lines: the engines' background events, each from its start to its end.";
   return ` ${told}${shaded}${faults}`;
 }
 
@@ -208,14 +213,16 @@ function crosses(set: ComparisonSet): string {
 /** Names the failed runs, which have no line in the charts. */
 function failures(set: ComparisonSet): string {
   const failed = failedRuns(set);
-  return failed.length === 0 ? "" : ` No line, as all operations failed: ${failed.join(", ")}.`;
+  return failed.length === 0
+    ? ""
+    : ` Not plotted because all operations failed: ${failed.join(", ")}.`;
 }
 
-/** Notes and errors of the rows; a note that all stores share appears once. */
+/** Renders the notes and errors of the rows. A note that all stores share appears once. */
 function notes(set: ComparisonSet): Markup | undefined {
   const failed = failedRuns(set).map(
     (name) =>
-      html`<li><b>${name}</b>: all operations failed; no figures, and no lines over time</li>`,
+      html`<li><b>${name}</b>: all operations failed, so there are no results to show or plot</li>`,
   );
   const byNote = new Map<string, string[]>();
   for (const group of set.groups) {
@@ -235,7 +242,10 @@ function notes(set: ComparisonSet): Markup | undefined {
   return html`<ul class="notes">${failed}${items}</ul>`;
 }
 
-/** One line of the table: an operation of a group by one clock. */
+/**
+ * One line of the table: the results of one operation of one store, as either service time or
+ * response time.
+ */
 interface Line {
   readonly group: Group;
   readonly operation: string;
@@ -243,12 +253,12 @@ interface Line {
   readonly opsPerSec: Spread | undefined;
   readonly latencies: readonly (Latency | undefined)[];
   readonly count: Spread | undefined;
-  /** Reads over all runs that found nothing, which count as answers and not as errors. */
+  /** Number of reads over all runs that found no value. They count as successes, not as errors. */
   readonly notFound: number;
   readonly errors: string;
 }
 
-/** A unit shared by all figures of a column, which makes them comparable. */
+/** A unit shared by all values in a column, so that they are easy to compare. */
 interface Unit {
   readonly name: string;
   readonly size: number;
@@ -274,8 +284,8 @@ const FIGURES: readonly (readonly [keyof Latency, string])[] = [
 ];
 
 /**
- * The table of figures of a comparison set: per store, one line for all operations together and one
- * for each operation.
+ * Renders the results table of a comparison set. Each store has one line for all operations
+ * combined and one line per operation.
  */
 function operationsTable(set: ComparisonSet): Markup {
   const perGroup = set.groups.map((group) => groupLines(group, set.open));
@@ -286,21 +296,22 @@ function operationsTable(set: ComparisonSet): Markup {
   );
   const p50s = lines.flatMap((line) => line.latencies.map((latency) => latency?.p50));
   const time = sharedUnit(p50s, TIME_UNITS);
-  const clock = set.open ? html`<th rowspan="2">Clock</th>` : undefined;
+  const clock = set.open ? html`<th rowspan="2">Latency type</th>` : undefined;
   const figures = FIGURES.map(([, name]) => html`<th class="n">${name}</th>`);
   const bodies = perGroup.map((group) => {
     const rows = group.map((line, i) => lineRow(line, i, group.length, set, rate, time));
     return html`<tbody>${rows}</tbody>`;
   });
   const range = hasRange(set)
-    ? "median over the runs, lowest to highest run below it"
-    : "one run of each";
+    ? "median over the runs, with the min–max range below it"
+    : "one run each";
   return html`<div class="scroll" tabindex="0"><table class="operations">
 <caption>${set.title}: ${range}</caption>
 <thead><tr><th rowspan="2">Store</th><th rowspan="2">Operation</th>${clock}
 <th class="n" rowspan="2">Throughput<br>${rate.name}</th>
 <th class="span" colspan="${FIGURES.length}">Latency, ${time.name}</th>
-<th class="n" rowspan="2">Operations<br>a run</th><th class="n" rowspan="2">Errors<br>all runs</th>
+<th class="n" rowspan="2">Operations<br>per run</th>
+<th class="n" rowspan="2">Errors<br>in all runs</th>
 <th rowspan="2">Durability</th><th class="n" rowspan="2">Cache</th>
 <th class="n" rowspan="2">Runs</th></tr>
 <tr>${figures}</tr></thead>${bodies}</table></div>`;
@@ -367,7 +378,7 @@ function formatFigure(value: number): string {
   return value >= 1000 ? formatCount(value) : formatDigits(value);
 }
 
-/** The largest unit in which every figure above 0 is at least 1; else the last unit. */
+/** Returns the largest unit in which every positive value is at least 1, or else the last unit. */
 function sharedUnit(values: readonly (number | undefined)[], units: readonly Unit[]): Unit {
   const smallest = Math.min(...values.filter((v) => v !== undefined && v > 0).map(Number));
   const last = units[units.length - 1]!;
@@ -385,7 +396,7 @@ function groupLines(group: Group, open: boolean): Line[] {
   ) => {
     for (const clock of clocks) {
       const latencies = rows.map((row) => row.latencies[clock]);
-      // The second clock gets a line only if it was recorded.
+      // In an open loop, service time gets a line only if it was recorded.
       if (clock !== clocks[0] && latencies.every((latency) => latency === undefined)) continue;
       lines.push({
         group,
@@ -437,7 +448,7 @@ function sumReturns(operations: readonly OperationResult[], outcome: string): nu
   return operations.reduce((sum, { returns }) => sum + (returns[outcome] ?? 0), 0);
 }
 
-/** Errors by outcome, summed over the runs: `0`, or `3 UNEXPECTED_STATE, 1 ERROR`. */
+/** Formats the errors by outcome, summed over the runs: `0`, or `3 UNEXPECTED_STATE, 1 ERROR`. */
 function failuresText(operations: readonly OperationResult[]): string {
   const names = new Set(operations.flatMap(({ returns }) => Object.keys(returns)));
   const failures = [...names]
@@ -459,18 +470,19 @@ const SHAPES: Readonly<Record<string, string>> = {
 const UNKNOWN_SHAPE = "M6 1V11M1 6H11";
 
 /**
- * What the engines did by themselves: a legend of the marks in the charts over time, a summary by
- * store and kind, and a list for readers who cannot see the charts. Absent without events.
+ * Renders the engines' background events: a legend of the markers in the charts over time, a
+ * summary by store and kind, and a list for readers who cannot see the charts. Returns undefined if
+ * there are no events.
  *
- * @param listedMax largest number of listed events per store; 0 omits the list.
+ * @param listedMax maximum number of listed events per store; 0 omits the list.
  */
 function eventTables(set: ComparisonSet, listedMax: number): Markup | undefined {
   const groups = set.groups.filter((group) => kindsOf(group.rows).length > 0);
   if (groups.length === 0) return undefined;
   const kinds = kindsOf(groups.flatMap((group) => group.rows));
   const items = kinds.map((kind) => html`<li>${shape(kind)}${kind}</li>`);
-  return html`<div class="events"><h3>What the engines did by themselves</h3>
-<ul class="event-kinds" aria-label="Marks under the charts over time">${items}</ul>
+  return html`<div class="events"><h3>Background events of the engines</h3>
+<ul class="event-kinds" aria-label="Markers below the charts over time">${items}</ul>
 ${summary(groups)}${dropped(groups)}${listedMax > 0 ? list(groups, listedMax) : undefined}</div>`;
 }
 
@@ -501,8 +513,8 @@ ${figureCells(group.rows.map((row) => figuresOf(row, kind)))}</tr>`;
     return html`<tbody>${rows}</tbody>`;
   });
   return html`<div class="scroll" tabindex="0"><table><thead><tr><th>Store</th><th>Event</th>
-<th class="n">Times<br>a run</th><th class="n">Time in all<br>a run</th>
-<th class="n">Of the<br>run</th><th class="n">Longest</th><th class="n">Bytes<br>a run</th></tr>
+<th class="n">Count<br>per run</th><th class="n">Total time<br>per run</th>
+<th class="n">% of<br>run</th><th class="n">Longest</th><th class="n">Bytes<br>per run</th></tr>
 </thead>${bodies}</table></div>`;
 }
 
@@ -554,12 +566,12 @@ function sum(values: readonly number[]): number {
 function dropped(groups: readonly Group[]): Markup | undefined {
   const count = sum(groups.flatMap((group) => group.rows.map((row) => row.eventsDropped ?? 0)));
   if (count === 0) return undefined;
-  return html`<p>${formatCount(count)} more were dropped: there were too many at a time, or nothing
-was told of how they began.</p>`;
+  return html`<p>${formatCount(count)} more events were dropped, because too many occurred at once
+or their start was not reported.</p>`;
 }
 
-/** Columns with text, which are aligned to the left. */
-const TEXTS: ReadonlySet<string> = new Set(["Event", "What"]);
+/** The text columns, which are left-aligned. */
+const TEXTS: ReadonlySet<string> = new Set(["Event", "Detail"]);
 
 /** Lists the events of the median run of each store. */
 function list(groups: readonly Group[], listedMax: number): Markup {
@@ -570,19 +582,19 @@ function list(groups: readonly Group[], listedMax: number): Markup {
 <td class="t">${event.kind}</td>${eventCells(event)}</tr>`,
     );
   });
-  const head = ["Run", "Event", "Start, s", "Duration", "Number", "Bytes", "What"].map(
+  const head = ["Run", "Event", "Start, s", "Duration", "Count", "Bytes", "Detail"].map(
     (name) => html`<th${TEXTS.has(name) ? undefined : html` class="n"`}>${name}</th>`,
   );
   return html`<details class="figures"><summary>Events as a table</summary>
 <div class="scroll" tabindex="0"><table><thead><tr><th>Store</th>${head}</tr></thead>
 <tbody>${rows}</tbody></table></div>
-<p>Of the median run of each store; short ones that lie close together stand as one, with the sum
-of their times and bytes. events.csv has every run.</p></details>`;
+<p>Events of the median run of each store. Short events that are close together are merged, and
+their durations and bytes are summed. events.csv covers every run.</p></details>`;
 }
 
 function eventCells(event: RowEvent): Markup {
   const busyMs = busyMsOf(event);
-  const duration = busyMs === undefined ? "not over" : formatDuration(busyMs);
+  const duration = busyMs === undefined ? "unfinished" : formatDuration(busyMs);
   return html`<td>${(event.startMs / 1000).toFixed(3)}</td><td>${duration}</td>
 <td>${formatCount(event.count ?? 1)}</td><td>${formatBytes(event.bytes)}</td>
 <td class="t">${event.detail ?? ""}</td>`;

@@ -2,7 +2,7 @@
 
 import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "./palette.ts";
 
-/** The classes `c0`, `c1`, ... are the colours of subjects. */
+/** Returns the CSS. The classes `c0`, `c1`, ... give each compared store its palette colour. */
 export function styleSheet(): string {
   const slots = PALETTE.map(
     (colour, i) => `.c${i}{background:light-dark(${colour.light},${colour.dark})}`,
@@ -107,7 +107,8 @@ dd { margin: 0; color: var(--muted); max-width: 100ch; }
 `;
 
 const TABLES = `
-/* A shadow at the side where more is hidden: the covers move with the table, the shadows do not. */
+/* Shows a shadow on each side where the table overflows. The first two gradients scroll with the
+  table and cover the two fixed shadows when the table is scrolled to that end. */
 .scroll {
   overflow-x: auto; margin-top: 12px;
   --shade: light-dark(rgb(0 0 0 / 0.28), rgb(0 0 0 / 0.75));

@@ -1,5 +1,5 @@
-// How figures depend on a setting that was varied: a line for each store, and a chart for each
-// benchmark and each value of a second such setting. One control changes the figure of them all.
+// Charts of metrics against a swept setting: one line per store, and one chart per benchmark and
+// per value of a second swept setting. A single control selects the metric of all these charts.
 
 import type { Spread, Subject } from "../analysis/groups.ts";
 import {
@@ -28,7 +28,7 @@ interface SweepSection {
   readonly charts: readonly LineChart[];
 }
 
-/** @param offered the metrics that the reader can select, if the rows have them. */
+/** @param offered the metrics that the reader can select, provided that the rows have them. */
 export function sweepSection(
   subjects: readonly Subject[],
   offered: readonly Metric[] = METRICS,
@@ -37,7 +37,8 @@ export function sweepSection(
   const rows = sweeps.flatMap(({ lines }) => {
     return lines.flatMap(({ points }) => points.flatMap((point) => point.rows));
   });
-  // A row that computed its values has no others, although it counts 0 errors.
+  // Rows that were computed rather than measured have only their computed metrics, although their
+  // error count reads as 0.
   const isComputed = rows.some(({ figures }) => figures !== undefined);
   const metrics = offered.filter(({ read, computedBy }) => {
     return isComputed === (computedBy !== undefined) && rows.some((row) => read(row) !== undefined);
@@ -53,7 +54,7 @@ export function sweepSection(
       title,
       setting,
       figures: metrics.map(labelMetric),
-      // Without latencies the rate is shown.
+      // Fall back to the first metric, throughput, if the preferred one is missing (no latencies).
       initial: Math.max(0, metrics.indexOf(first)),
       lines: lines.map(({ points, ...line }) => ({
         ...line,
@@ -78,9 +79,9 @@ interface SweepData {
   readonly id: string;
   readonly title: string;
   readonly setting: string;
-  /** What the reader can select. */
+  /** The metrics that the reader can select. */
   readonly figures: readonly { readonly name: string; readonly unit: FigureUnit }[];
-  /** Index of the figure that is shown at first. */
+  /** Index of the metric that is shown initially. */
   readonly initial: number;
   readonly lines: readonly {
     readonly label: string;
@@ -88,15 +89,15 @@ interface SweepData {
     readonly knee?: number;
     readonly points: readonly {
       readonly x: number;
-      /** By the index of the figure; undefined in a gap. */
+      /** The values by metric index; undefined where the line has a gap. */
       readonly figures: readonly (Spread | undefined)[];
-      /** By the same index; undefined for a usable value. */
+      /** The problems by metric index; undefined for a usable value. */
       readonly problems?: readonly (ChartProblem | undefined)[];
     }[];
   }[];
 }
 
-/** A chart with a line for each store, and a tick for each value of the setting. */
+/** Creates a chart with one line per store and one tick per value of the setting. */
 export function sweepChart({ id, title, setting, figures, initial, lines }: SweepData): LineChart {
   const ticks = [...new Set(lines.flatMap(({ points }) => points.map(({ x }) => x)))];
   ticks.sort((a, b) => a - b);
@@ -130,7 +131,7 @@ export function sweepChart({ id, title, setting, figures, initial, lines }: Swee
     yLog: false,
     y: figures[initial]!.unit,
     units: figures.map(({ unit }) => unit),
-    choices: [{ name: "Figure", options: figures.map(({ name }) => name), initial }],
+    choices: [{ name: "Metric", options: figures.map(({ name }) => name), initial }],
     views: Object.fromEntries(views),
     xScale: { isLog: isGeometric(ticks), ticks, texts: ticks.map((x) => valueText(setting, x)) },
   };
@@ -138,13 +139,13 @@ export function sweepChart({ id, title, setting, figures, initial, lines }: Swee
 
 const DASHES = ["solid", "dashed", "dotted", "dash-dotted"] as const;
 
-/** Lines of one colour differ in their dashes. */
+/** Chooses a dash style so that lines of the same colour can be distinguished. */
 function dashOf(lines: readonly Pick<SweepLine, "slot">[], index: number): ChartSeries["dash"] {
   const before = lines.slice(0, index).filter(({ slot }) => slot === lines[index]!.slot);
   return DASHES[before.length % DASHES.length]!;
 }
 
-/** Whether the values are multiplied from one to the next, and not counted up. */
+/** Returns whether the values are closer to a geometric sequence than to an arithmetic one. */
 function isGeometric(values: readonly number[]): boolean {
   const [first = 0, ...others] = values;
   if (first <= 0) return false;
@@ -156,14 +157,14 @@ function isGeometric(values: readonly number[]): boolean {
 function captionOf({ setting, lines }: Sweep): string {
   const points = lines.flatMap((line) => line.points.map((point) => ({ ...point, line })));
   const isRepeated = points.some(({ rows }) => rows.length > 1);
-  const how = isRepeated ? "Median of the runs, with the lowest and the highest." : "One run each.";
+  const how = isRepeated ? "Median over the runs, with the min–max range." : "One run each.";
   const knees = lines.some(({ knee }) => knee !== undefined)
     ? " Diamond: the knee, beyond which latency grows faster than throughput."
     : "";
   const gaps = points.flatMap(({ x, failure, line }) => {
     return failure === undefined ? [] : [`${line.label} at ${valueText(setting, x)} (${failure})`];
   });
-  const missing = gaps.length === 0 ? "" : ` Without a point: ${gaps.join("; ")}.`;
+  const missing = gaps.length === 0 ? "" : ` No data point for: ${gaps.join("; ")}.`;
   const isMarked = points.some((point) => point.rows.length > 0 && describeProblems(point) !== "");
   const crosses = isMarked ? " A cross marks an unusable value; the table gives the reason." : "";
   return `${how}${knees}${crosses}${missing}`;

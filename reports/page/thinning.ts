@@ -1,10 +1,11 @@
-// Limits the size of the page, so that an experiment with a hundred runs still opens at once and
-// fits in a mail. Tables always list every run. Only charts over time are thinned out, and the
-// files beside the page keep all their data.
+// Limits the size of the page, so that the report of an experiment with a hundred runs still opens
+// quickly and fits in an email. Tables always cover every run. Only the charts over time are
+// downsampled, and the CSV files next to the page keep all data.
 //
-//  1. DETAILS are tried from the fullest; the first whose estimated size is within the budget wins.
-//  2. Of repeats the median run stays. Neighbouring intervals are merged: operations and errors are
-//     summed, and the highest latencies stay, so no peak is lost.
+//  1. The levels in DETAILS are tried from the most detailed down. The first level whose estimated
+//     size is within the budget is used.
+//  2. Of repeated runs, only the median run is kept. Adjacent intervals are merged: operations and
+//     errors are summed and the highest latencies are kept, so that no peak is lost.
 
 import { mergeEvents } from "../analysis/events.ts";
 import { type ComparisonSet, medianRun } from "../analysis/groups.ts";
@@ -13,13 +14,16 @@ import type { Interval, Latency, Row } from "../model/result.ts";
 export interface Detail {
   /** Whether every run of a store can be selected; if not, only its median run is included. */
   readonly everyRun: boolean;
-  /** Largest number of points of a line over time. */
+  /** Maximum number of points in a line over time. */
   readonly pointsMax: number;
-  /** Largest number of marks per run and kind of event. */
+  /** Maximum number of event markers per run and kind of event. */
   readonly marksMax: number;
-  /** Largest number of listed events per store. */
+  /** Maximum number of listed events per store. */
   readonly listedMax: number;
-  /** Charts of each set: all, those of latency, or only the comparison of two entries. */
+  /**
+   * Which charts each comparison set gets: all, the latency charts, or none. The interactive
+   * comparison of two entries is always included.
+   */
   readonly charts: "all" | "latency" | "none";
 }
 
@@ -34,12 +38,12 @@ const DETAILS: readonly Detail[] = [
 /** Budget for everything that grows with the results; Chart.js and the rest take 300 kB. */
 const BUDGET_BYTES = 550_000;
 
-/** The fullest detail within the budget; if none is, the last. */
+/** Returns the most detailed level within the budget, or the least detailed if no level fits. */
 export function detailFor(sets: readonly ComparisonSet[]): Detail {
   return DETAILS.find((detail) => estimate(sets, detail) <= BUDGET_BYTES) ?? DETAILS.at(-1)!;
 }
 
-/** Estimated bytes of the charts over time and of the event lists. */
+/** Estimates the size in bytes of the charts over time and the event lists. */
 function estimate(sets: readonly ComparisonSet[], detail: Detail): number {
   let bytes = 0;
   for (const { groups } of sets) {
@@ -59,30 +63,32 @@ function rowBytes(row: Row, { pointsMax, marksMax, charts }: Detail): number {
   const points = Math.min(row.intervals.length, pointsMax);
   const samples = Math.min(row.samples?.length ?? 0, pointsMax);
   const marks = Math.min(row.events?.length ?? 0, 2 * marksMax);
-  // A row has 3 lines of latency, 1 of throughput, 3 of samples, and its marks in two charts.
+  // A row has 3 latency lines, 1 throughput line, 3 sample lines, and event markers in two charts.
   return charts === "all"
     ? 15 * (4 * points + 3 * samples) + 120 * marks
     : 45 * points + 60 * marks;
 }
 
-/** Tells the reader what the page omits; absent when it is complete. */
+/** Describes what the page omits. Returns undefined if the page is complete. */
 export function detailNote(detail: Detail): string | undefined {
   if (detail === DETAILS[0]) return undefined;
   if (detail.charts === "none") {
     return (
-      "To keep this page small, the sections below have tables alone: the comparison of any two " +
-      "shows their latencies, and the CSV files beside this page have every interval."
+      "To keep this page small, the sections below contain only tables. " +
+      "Compare any two entries to see their latencies. The CSV files next " +
+      "to this page contain every interval."
     );
   }
-  const charts = detail.charts === "all" ? "" : " Only the charts of latency are there.";
+  const charts = detail.charts === "all" ? "" : " Only the latency charts are included.";
   return (
-    "To keep this page small, its charts over time show the median run of each store, with " +
-    `at most ${detail.pointsMax} points: of merged intervals the highest latency.${charts} ` +
-    "The tables count every run, and the CSV files beside this page have every interval."
+    "To keep this page small, the charts over time show the median run of each store, with " +
+    `at most ${detail.pointsMax} points. Merged intervals show their highest ` +
+    `latency.${charts} The tables cover every run, and the CSV files next to this page ` +
+    "contain every interval."
   );
 }
 
-/** The set as its charts over time show it. */
+/** Returns a copy of the set, downsampled for the charts over time. */
 export function thinSet(set: ComparisonSet, detail: Detail): ComparisonSet {
   const groups = set.groups.map((group) => {
     const rows = detail.everyRun ? group.rows : [medianRun(group)];
@@ -129,7 +135,7 @@ function mergeIntervals(intervals: readonly Interval[]): Interval {
   return {
     startMs: first!.startMs,
     durationMs: sum(({ durationMs }) => durationMs),
-    // An interval in which the warm-up ended counts as measured, as part of it was.
+    // The merged interval counts as measured if any part of it was measured.
     warmup: intervals.every(({ warmup }) => warmup),
     operations: sum(({ operations }) => operations),
     errors: sum(({ errors }) => errors),

@@ -1,6 +1,6 @@
-// Charts of a comparison set over time: throughput and latency by interval, with the engines'
-// events under them, and the engines' own figures. Each run has a view; the median run of each
-// group is shown first.
+// Charts of a comparison set over time: throughput and latency per interval, with the engines'
+// events below them, and the engines' own statistics. The reader can select any run; the median run
+// of each store is shown initially.
 
 import { busyMsOf, mergeEvents } from "../analysis/events.ts";
 import { type ComparisonSet, type Group, measuresHarness, medianRun } from "../analysis/groups.ts";
@@ -24,7 +24,10 @@ import type {
 } from "./chart-spec.ts";
 import { significant, storesOf } from "./charts.ts";
 
-/** Throughput over time, without the harness; absent when no row has intervals. */
+/**
+ * Charts throughput over time, excluding the harness-only baseline. Returns undefined if no row has
+ * intervals.
+ */
 export function throughputChart(set: ComparisonSet): LineChart | undefined {
   const read = (interval: Interval) =>
     interval.durationMs > 0 ? (succeededOf(interval) * 1000) / interval.durationMs : undefined;
@@ -43,8 +46,8 @@ export function throughputChart(set: ComparisonSet): LineChart | undefined {
 }
 
 /**
- * Share of answered operations over time; absent when all were answered and no faults were
- * injected.
+ * Charts the percentage of successful operations over time. Returns undefined if all operations
+ * succeeded and no faults were injected.
  */
 export function answeredChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
@@ -54,16 +57,16 @@ export function answeredChart(set: ComparisonSet): LineChart | undefined {
     interval.operations > 0 ? (100 * succeededOf(interval)) / interval.operations : undefined;
   return timeChart(set, {
     id: "answered",
-    title: "Answered over time",
+    title: "Success rate over time",
     y: "percent",
     yLog: false,
-    figures: [{ name: "answered", dash: "solid", points: (row) => pointsOf(row, read) }],
+    figures: [{ name: "succeeded", dash: "solid", points: (row) => pointsOf(row, read) }],
     offered: false,
     events: true,
   });
 }
 
-/** Latency over time; absent when no interval has latencies. */
+/** Charts latency over time. Returns undefined if no interval has latencies. */
 export function latencyChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
   const figure = (name: string, dash: ChartSeries["dash"], pick: (latency: Latency) => number) => {
     const read = ({ latencyNs }: Interval) =>
@@ -85,7 +88,10 @@ export function latencyChart(set: ComparisonSet, floorNs: number): LineChart | u
   });
 }
 
-/** The points of a line, and the indices of those whose interval had errors. */
+/**
+ * The points of a line as alternating x and y values, and the indices of the points whose interval
+ * had errors.
+ */
 export interface Points {
   readonly points: number[];
   readonly errorsAt: number[];
@@ -94,7 +100,7 @@ export interface Points {
 interface TimeFigure {
   readonly name: string;
   readonly dash: ChartSeries["dash"];
-  /** The points of a row; empty when it does not have the figure. */
+  /** Returns the points of a row; empty if the row does not have this metric. */
   readonly points: (row: Row) => Points;
 }
 
@@ -103,6 +109,7 @@ export interface TimeChartPlan {
   readonly title: string;
   readonly y: LineChart["y"];
   readonly yLog: boolean;
+  /** The metrics to plot, each as one line per store. */
   readonly figures: readonly TimeFigure[];
   /** Whether to draw the offered rate of an open loop as well. */
   readonly offered: boolean;
@@ -112,7 +119,7 @@ export interface TimeChartPlan {
 
 export function timeChart(set: ComparisonSet, plan: TimeChartPlan): LineChart | undefined {
   const series: ChartSeries[] = [];
-  // Indices of the series of each row, one per figure; -1 when there is nothing to draw.
+  // Indices of the series of each row, one per metric; -1 when there is nothing to draw.
   const drawn = new Map<Row, number[]>();
   for (const group of set.groups) {
     for (const row of group.rows) {
@@ -149,15 +156,15 @@ export function timeChart(set: ComparisonSet, plan: TimeChartPlan): LineChart | 
 }
 
 function runChoiceOf(runs: readonly number[]): ChartChoice {
-  const options = ["median run of each", ...runs.map((run) => `run ${run}`)];
+  const options = ["median run of each store", ...runs.map((run) => `run ${run}`)];
   return { name: "Run", options, initial: 0 };
 }
 
-/** The first option shows all figures together, which is readable for at most two subjects. */
+/** The first option shows all metrics together, which is readable for at most two stores. */
 function figureChoiceOf(plan: TimeChartPlan, set: ComparisonSet): ChartChoice {
   const names = plan.figures.map((figure) => figure.name);
   const initial = set.groups.length <= 2 ? 0 : 1;
-  return { name: "Figure", options: [`all: ${names.join(", ")}`, ...names], initial };
+  return { name: "Metric", options: [`all: ${names.join(", ")}`, ...names], initial };
 }
 
 function rowOfView(group: Group, runs: readonly number[], option: number): Row[] {
@@ -194,7 +201,7 @@ function intervalPoints(row: Row, read: (interval: Interval) => number | undefin
   return isAllFailed(row) ? { points: [], errorsAt: [] } : pointsOf(row, read);
 }
 
-/** Points stand at the end of their interval. */
+/** Each point is placed at the end of its interval. */
 function pointsOf(row: Row, read: (interval: Interval) => number | undefined): Points {
   const points: number[] = [];
   const errorsAt: number[] = [];
@@ -213,7 +220,10 @@ function endOf(interval: Interval): number {
 
 type OpenLoop = Extract<Loop, { readonly kind: "open" }>;
 
-/** The offered rate in open loop, over the time range of all series; absent in closed loop. */
+/**
+ * Returns the offered rate of an open loop over the time range of all series, or undefined for a
+ * closed loop.
+ */
 function offeredSeries(
   set: ComparisonSet,
   series: readonly ChartSeries[],
@@ -224,7 +234,7 @@ function offeredSeries(
   return { label: "offered", slot: -1, dash: "dashed", points: offeredPoints(loop, end) };
 }
 
-/** Alternating seconds and rates; a step is two points at one time. */
+/** Returns alternating times in seconds and rates. A step is two points with the same time. */
 function offeredPoints({ ratePerSec: from, change }: OpenLoop, end: number): number[] {
   if (change === undefined) return [0, from, end, from];
   const { toPerSec: to, overMs, steps = 0 } = change;
@@ -243,7 +253,10 @@ function offeredPoints({ ratePerSec: from, change }: OpenLoop, end: number): num
   return points;
 }
 
-/** Names of runs without lines because all operations failed: `lsm`, `lsm run 2`. */
+/**
+ * Returns the names of the runs that are not plotted because all operations failed: `lsm`, `lsm run
+ * 2`.
+ */
 export function failedRuns(set: ComparisonSet): string[] {
   return set.groups.flatMap(({ subject, rows }) => {
     const failed = rows.filter(isAllFailed);
@@ -252,20 +265,21 @@ export function failedRuns(set: ComparisonSet): string[] {
   });
 }
 
-/** The clock of the latencies over time, for the caption. */
+/** Returns whether the latencies over time are response times or service times, for the caption. */
 export function timeClock(set: ComparisonSet): LatencyClock {
   return rowClock(set.groups[0]!.rows[0]!);
 }
 
-/** All faults share one kind of lane, and so one colour and shape. */
+/** The lane kind of all faults, so that they have the same colour and shape. */
 const FAULT = "fault";
-/** Largest number of marks in a lane, which is about 500 pixels long. */
+/** Maximum number of markers in a lane, which is about 500 pixels long. */
 const MARKS_MAX = 120;
 
 /**
- * The events of a comparison set: a lane for each store and kind, with few enough marks to tell
- * them apart. Above them are the faults, which all stores of a set share, with a lane for each
- * kind. Absent when no row has events.
+ * Builds the event lanes (horizontal strips below a chart) of a comparison set: one per store and
+ * kind of event, with few enough markers to be distinguishable. The faults, which are the same for
+ * all stores of a set, come first with one lane per kind. Returns undefined if there are no events
+ * or faults.
  *
  * @param views the rows that each view shows.
  */
@@ -320,7 +334,7 @@ function lanes(row: Row, events: readonly RowEvent[], whose: string): Lane[] {
   });
 }
 
-/** The five numbers of a mark (see `Lane`), clipped to the duration of the row. */
+/** Encodes a marker as five numbers (see `Lane`), clipped to the duration of the row. */
 function numbersOf(event: RowEvent, rowEndMs: number): number[] {
   const start = Math.max(0, event.startMs);
   const end = Math.max(start, Math.min(event.endMs ?? rowEndMs, rowEndMs));
@@ -348,15 +362,15 @@ interface Columns {
 }
 
 /**
- * Latency over time as a heat map of operation counts. It shows two peaks, or a stall that hit few
- * operations, which a percentile line hides.
+ * Charts latency over time as a heat map of operation counts. It reveals a bimodal distribution, or
+ * a stall that affected few operations, which a percentile line hides.
  *
- *  1. Each store shows its median run, from the histograms of its intervals; neighbours are merged
- *     until at most COLUMNS_MAX are left.
- *  2. Latencies fall into bands of equal width on a log axis.
- *  3. A cell is a digit: 0 for none, then up to 9 by the logarithm of its count.
+ *  1. The map of a store is built from the interval histograms of its median run. Adjacent
+ *     intervals are merged until at most COLUMNS_MAX columns remain.
+ *  2. Latencies are grouped into bands of equal width on a log axis.
+ *  3. Each cell is one digit: 0 if it is empty, otherwise 1 to 9 by the logarithm of its count.
  *
- * Absent when no store has histograms of two intervals or more.
+ * Returns undefined if no store has histograms for at least two intervals.
  */
 export function heatChart(set: ComparisonSet, floorNs: number): HeatChart | undefined {
   const found = set.groups
@@ -370,7 +384,7 @@ export function heatChart(set: ComparisonSet, floorNs: number): HeatChart | unde
   return {
     kind: "heat",
     id: `${set.id}-heat`,
-    title: "Latency over time, every operation",
+    title: "Latency heat map",
     choices: options.length > 1 ? [{ name: "Store", options, initial: 0 }] : [],
     maps: found.map((each) => mapOf(each, firstBand, lastBand)),
     bandsADecade: BANDS_A_DECADE,

@@ -1,4 +1,5 @@
-// The page of trends: one chart per figure over commits, with its levels and change points.
+// The trend page: one chart per metric over commits, with its change points and the levels
+// (segments with a constant mean) between them.
 
 import { chartFigure } from "./chart-figure.ts";
 import type { LineChart } from "./chart-spec.ts";
@@ -13,19 +14,19 @@ export interface FigureTrend {
   readonly points: readonly { readonly commit: string; readonly value: number }[];
   /** Consecutive levels; `from` is the index of the first point of each. */
   readonly levels: readonly { readonly from: number; readonly mean: number }[];
-  /** Describes the trend in sentences. */
+  /** Text that describes the trend. */
   readonly caption: string;
 }
 
-/** The page as an HTML document. */
+/** Renders the trend page as an HTML document. */
 export function trendHtml(verdict: string, trends: readonly FigureTrend[]): string {
   const charts = trends.map(trendChart);
   const figures = charts.map((chart, i) => chartFigure(chart, trends[i]!.caption));
-  const title = "Figures by commit";
+  const title = "Metrics by commit";
   const body = html`<main>
 ${pageHeader(title, undefined)}
 <div class="verdict" id="verdict"><p>${verdict}</p></div>
-<section id="trends"><h2>Each result by the median of its runs</h2>
+<section id="trends"><h2>Median of each result's runs</h2>
 <p class="legend-text">Dashed: the mean of each level. Diamond: the first result on a new level.</p>
 <div class="charts">${figures}</div></section>
 </main>`;
@@ -39,7 +40,7 @@ function trendChart({ name, y, points, levels }: FigureTrend, index: number): Li
     return [from + 1, significant(mean), to, significant(mean)];
   });
   const changesAt = levels.slice(1).map(({ from }) => from);
-  // A logarithmic axis has no place for 0 errors.
+  // A logarithmic axis cannot show 0, which is a common error count.
   const yLog = points.every(({ value }) => value > 0);
   return {
     kind: "curve",

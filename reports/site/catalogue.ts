@@ -1,24 +1,27 @@
-// How the results of a site relate: which are withdrawn, which repeat others, and which versions of
-// stores are old.
+// The relations between the results of a site: which results are withdrawn, which repeat other
+// results, and which store versions are outdated.
 
 import type { Notice } from "../model/publish.ts";
 import type { Standing, StoreStanding, Summary } from "./summary.ts";
 
 export interface Listed extends Summary {
-  /** The result that it claims to repeat, but whose rows it has. It then has no `repeats`. */
+  /**
+   * The address of the result that this one claims to repeat but whose rows it has copied. If set,
+   * `repeats` is absent.
+   */
   readonly copies?: string;
   readonly notice: Notice | undefined;
-  /** Results that have run this one again, and still stand. */
+  /** The repeats of this result that have not been withdrawn or corrected. */
   readonly repeatedBy: readonly Pick<Summary, "address" | "by" | "machine" | "repeats">[];
 }
 
-/** The standing of one result in one question. */
+/** One result's ranking for one question (a workload on a kind of machine). */
 export interface Entry {
   readonly listed: Listed;
   readonly standing: Standing;
 }
 
-/** The newest first. */
+/** Returns all results with their notices and repeats, newest first. */
 export function listAll(
   summaries: readonly Summary[],
   notices: ReadonlyMap<string, Notice>,
@@ -47,7 +50,7 @@ function markCopies(summaries: readonly Summary[]): (Summary & Pick<Listed, "cop
   });
 }
 
-/** The entries by question, the newest first, also those with a notice. */
+/** Groups the entries by question, newest first, including withdrawn and corrected results. */
 export function questionsOf(all: readonly Listed[]): Map<string, Entry[]> {
   const entries = all.flatMap((listed) =>
     listed.standings.map((standing) => ({ listed, standing })),
@@ -59,7 +62,10 @@ export function stands({ listed }: Entry): boolean {
   return listed.notice === undefined;
 }
 
-/** How many others have repeated it and agree. Each name counts once, and nobody without one. */
+/**
+ * Counts the other publishers whose repeats agree with this result. Each name counts once, and
+ * anonymous repeats do not count.
+ */
 export function agreeing({ by, repeatedBy }: Listed): number {
   const agreed = repeatedBy.filter(({ repeats }) => repeats?.outcome === "agrees");
   const names = new Set(agreed.flatMap((each) => each.by?.trim().toLowerCase() ?? []));
@@ -72,7 +78,7 @@ export function statusOf({ notice }: Listed): "current" | "corrected" | "withdra
   return notice.correctedBy === undefined ? "withdrawn" : "corrected";
 }
 
-/** Tells whether these entries have a newer version of a store. */
+/** Returns a predicate that tests whether the entries include a newer version of a store. */
 export function oldVersions(entries: readonly Entry[]): (store: StoreStanding) => boolean {
   const newest = new Map<string, StoreStanding>();
   for (const each of entries.filter(stands).flatMap(({ standing }) => standing.stores)) {
@@ -99,9 +105,9 @@ export function compareVersions(left: StoreStanding, right: StoreStanding): numb
 }
 
 /**
- * The entries of one question that the first page shows: the newest, and each older one that has
- * ranked stores which no newer one has ranked together. So a later result of two slow stores does
- * not hide who led.
+ * Selects the entries of one question that the front page shows: the newest, and each older entry
+ * whose stores no newer entry has all ranked together. This keeps a later result for two slow
+ * stores from hiding the leader.
  */
 export function answersOf(entries: readonly Entry[]): Entry[] {
   const standing = entries.filter(stands);

@@ -1,6 +1,7 @@
-// What all pages of a site share: their frame, one style sheet and one script.
+// The parts that all pages of a site share: the page layout, one style sheet and one script.
 //
-// Pages link to each other by relative paths, so a site works under any address, and from a folder.
+// Pages link to each other by relative paths, so a site works under any base URL and from a local
+// directory.
 
 import type { Outcome } from "../model/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";
@@ -13,7 +14,10 @@ export const dataPath = (address: string) => `data/${address}.json`;
 export const resultPath = (address: string) => `r/${address}.html`;
 export const questionPath = (question: string) => `q/${question}.html`;
 
-/** Nothing in a page can run as code. Browsers differ on whether 'self' is the folder of a file. */
+/**
+ * The Content Security Policy, which blocks inline scripts. `file:` is listed because browsers
+ * disagree on whether 'self' covers the directory of a local file.
+ */
 const POLICY = [
   ...["default-src 'none'", "script-src 'self' file:"],
   ...["style-src 'self' file: 'unsafe-inline'", "img-src data:"],
@@ -21,7 +25,7 @@ const POLICY = [
 
 interface Page {
   readonly title: string;
-  /** The way to the top folder: "" or "../". */
+  /** The relative path to the site root: "" or "../". */
   readonly up: string;
   readonly body: Markup;
 }
@@ -43,7 +47,7 @@ export function sitePage(site: SiteSettings, { title, up, body }: Page): string 
 <a href="${up}rules.html">Rules</a> <a href="${up}all.csv">CSV</a></nav>
 <h1>${title}</h1>
 ${body}
-<p class="meta foot">Measured with ringbench. The data are under ${site.licence}.</p>
+<p class="meta foot">Measured with ringbench. The data is licensed under ${site.licence}.</p>
 </main></body>
 </html>
 `.text;
@@ -53,17 +57,17 @@ export function mark(text: string): Markup {
   return html` <span class="mark">${text}</span>`;
 }
 
-/** When and by whom, with what speaks for and against believing it. */
+/** Renders a result's date and publisher, with the badges that indicate how trustworthy it is. */
 export function byline(listed: Listed, up: string): Markup {
   const { address, startedAt, by = "anonymous" } = listed;
   return html`<a href="${up}${resultPath(address)}">${startedAt.slice(0, 10)}</a>
 by ${by}${trustMarks(listed)}`;
 }
 
-/** The predicate for one repeat with this outcome, and for several. */
+/** The wording for each outcome of a repeat, in the singular and the plural. */
 export const OUTCOME_VERBS: Readonly<Record<Outcome, readonly [string, string]>> = {
   disagrees: ["disagrees", "disagree"],
-  changed: ["finds other ratios", "find other ratios"],
+  changed: ["finds different ratios", "find different ratios"],
   inconclusive: ["is inconclusive", "are inconclusive"],
   agrees: ["agrees", "agree"],
 };
@@ -77,7 +81,7 @@ export function trustMarks(listed: Listed): Markup[] {
     return length === 0 ? [] : [length === 1 ? `1 repeat ${one}` : `${length} repeats ${many}`];
   });
   return [
-    ...(makerOf.length === 0 ? [] : [`makers of ${makerOf.join(", ")}`]),
+    ...(makerOf.length === 0 ? [] : [`developer of ${makerOf.join(", ")}`]),
     ...(repeats === undefined ? [] : [`a repeat that ${OUTCOME_VERBS[repeats.outcome][0]}`]),
     ...(others === 0 ? [] : [`repeated by ${others} ${others === 1 ? "other" : "others"}`]),
     ...doubts,

@@ -1,12 +1,14 @@
-// The figures of one question over the versions of its stores, with the points where they changed.
-// The chart is plain SVG, so that it needs no script.
+// Charts the results of one question over the versions of its stores, with their change points. The
+// chart is plain SVG, so it needs no script.
 
 import { html, type Markup } from "../page/markup.ts";
 import { assignSlots, PALETTE } from "../page/palette.ts";
 import { formatNanoseconds, formatRate } from "../text/format.ts";
 import { compareVersions, type Entry } from "./catalogue.ts";
 
-/** Returns where the level of a series changes: `index` is that of the first value after it. */
+/**
+ * Finds the change points of a series. `index` is the index of the first value after the change.
+ */
 export type FindChanges = (values: readonly number[]) => readonly {
   readonly index: number;
   readonly meanBefore: number;
@@ -14,14 +16,17 @@ export type FindChanges = (values: readonly number[]) => readonly {
 }[];
 
 interface Point {
-  /** The number of its result, from the oldest. */
+  /** The index of the point's result, counting from the oldest. */
   readonly at: number;
   readonly value: number;
   readonly version: string;
   readonly day: string;
 }
 
-/** An old version may be measured late. Its place is by the stores that both results have. */
+/**
+ * Orders two results by the versions of the stores that both include. Dates would not do, because
+ * an old version may be measured later than a new one.
+ */
 function byVersions(left: Entry, right: Entry): number {
   const orders = left.standing.stores.flatMap((ours) => {
     const theirs = right.standing.stores.find(({ name }) => name === ours.name);
@@ -30,9 +35,12 @@ function byVersions(left: Entry, right: Entry): number {
   return orders.reduce((sum, order) => sum + order, 0);
 }
 
-/** Nothing unless a store has been measured twice. @param measured the oldest first */
+/**
+ * Returns undefined unless some store has been measured at least twice.
+ * @param measured the entries, oldest first
+ */
 export function linesSection(measured: readonly Entry[], find: FindChanges): Markup | undefined {
-  // The rates with and without compactions are two metrics, and a line has one.
+  // Throughput with and without pending compactions are different metrics; a line shows only one.
   const metric = measured.at(-1)?.standing.metric;
   const entries = measured.filter(({ standing }) => standing.metric === metric).sort(byVersions);
   const all = entries.flatMap(({ listed, standing }, at) => {
@@ -85,7 +93,8 @@ ${told.length > 0 ? html`<ul>${told}</ul>` : html`<p class="legend-text">${NO_CH
 </section>`;
 }
 
-const NO_CHANGE = "No change point is found. One takes at least three results on each side.";
+const NO_CHANGE =
+  "No change point found. Detecting one requires at least three results on each side.";
 
 function roundedUp(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(value || 1)) / 2;

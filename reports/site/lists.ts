@@ -1,5 +1,5 @@
-// The pages of a site that are about all results: who leads, the list of results, the rules, and
-// the table of all runs.
+// The site pages that cover all results: the leaderboard, the list of results, the rules, and the
+// CSV file of all runs.
 
 import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";
@@ -8,10 +8,10 @@ import { answersOf, type Entry, type Listed, oldVersions, statusOf } from "./cat
 import { byline, mark, questionPath, resultPath, sitePage, trustMarks } from "./frame.ts";
 import { CSV_HEAD, type StoreStanding } from "./summary.ts";
 
-/** With its frame, the style sheet and the script, the first page stays below 300 kB. */
+/** Keeps the front page below 300 kB, including its layout, style sheet and script. */
 const FIRST_ROWS_BYTES_MAX = 270_000;
 
-/** By their paths. */
+/** Returns the contents of the pages, keyed by path. */
 export function listPages(
   site: SiteSettings,
   all: readonly Listed[],
@@ -24,7 +24,7 @@ export function listPages(
   const shown = new Set([...questions.values()].flatMap(answersOf).map(({ standing }) => standing));
   const rows = entries
     .filter(({ standing }) => shown.has(standing))
-    // Lines without a leader come last.
+    // Rows without a leader come last.
     .sort((a, b) => Math.sign(b.standing.leaders.length) - Math.sign(a.standing.leaders.length))
     .map((entry) => answerRow(entry, isOld));
   let bytes = 0;
@@ -32,7 +32,7 @@ export function listPages(
     bytes += Buffer.byteLength(text);
     return bytes <= FIRST_ROWS_BYTES_MAX;
   });
-  const more = html`<p>These are the newest ${first.length} answers.
+  const more = html`<p>Showing the newest ${first.length} rankings.
 <a class="more" href="answers.html">See all ${rows.length}</a>.</p>`;
   return {
     "index.html": answersPage(site, first, first.length < rows.length ? more : undefined),
@@ -47,7 +47,9 @@ function csvLines(listed: Listed): string[] {
   return listed.csv.map((line) => `${listed.address},${statusOf(listed)},${line}`);
 }
 
-/** @param titles those that end in `?` have no filter */
+/**
+ * @param titles the column titles; a trailing `?` is not shown and marks a column without a filter
+ */
 function listOf(titles: readonly string[], rows: readonly Markup[]): Markup {
   const names = titles.map((title) => title.replace("?", ""));
   const head = titles.map((title, i) => {
@@ -55,17 +57,18 @@ function listOf(titles: readonly string[], rows: readonly Markup[]): Markup {
       ? html`<th>${names[i]}</th>`
       : html`<th class="filter">${title}</th>`;
   });
-  // On a phone each cell has its title beside it.
+  // On a phone, each cell is shown next to its column title.
   const labels = names.map((name, i) => `.list td:nth-child(${i + 1}){--label:"${name}"}`);
   return html`<style>${raw(labels.join(""))}</style>
 <table class="list"><thead><tr>${head}</tr></thead><tbody>\n${rows}</tbody></table>`;
 }
 
 function answersPage(site: SiteSettings, rows: readonly Markup[], more: Markup | undefined) {
-  const titles = ["Traffic", "Size", "Durability", "Machine", "Leads", "How surely?", "Measured?"];
-  const body = html`<p>Each line is one measurement: stores side by side, at equal settings, on one
-machine. A lead holds for that machine only. Grey leaders have newer versions.</p>${more}
-<section>${rows.length === 0 ? html`<p>No result stands here yet.</p>` : listOf(titles, rows)}
+  const titles = ["Traffic", "Size", "Durability", "Machine", "Leads", "Confidence?", "Measured?"];
+  const body = html`<p>Each row is one measurement that compares stores with equal settings on one
+machine. A lead applies only to that machine. A leader is grey if a newer version has been
+measured.</p>${more}
+<section>${rows.length === 0 ? html`<p>There are no results yet.</p>` : listOf(titles, rows)}
 </section>`;
   return sitePage(site, { title: "Which store leads?", up: "", body });
 }
@@ -110,32 +113,35 @@ function resultsPage(site: SiteSettings, all: readonly Listed[]): string {
 
 function rules({ licence }: SiteSettings): Markup {
   return html`<section><h2>What is compared</h2><ul>
-<li>Stores stand side by side only if one result has measured them, with the same traffic, data,
-durability and cache. A store that works at another durability has it behind its name.</li>
-<li>A lead is said of one machine. Results of other machines are other lines.</li>
-<li>A store leads if it is significantly better than each other store, by at least 5 %. Equal stores
-show such a lead in at most 5 of 100 measurements; where it is called "sure", in 1 of 100.
-"Equivalent" stores are shown to differ by less than 5 %. "Inconclusive" means that the runs decide
-neither. Both assume that runs are independent, and vary by log-normal noise.</li>
+<li>Stores are compared only within one result, with the same traffic, data, durability and cache
+size. If a store ran at a different durability level, that level follows its name.</li>
+<li>A lead applies to one machine. Results from other machines have their own rows.</li>
+<li>A store leads if it is significantly better than every other store, by at least 5 %. Between
+equal stores, a false lead appears in at most 5 of 100 measurements, or 1 of 100 for a lead labelled
+"high confidence". "Equivalent" means that the stores were shown to differ by less than 5 %.
+"Inconclusive" means that the runs show neither a lead nor equivalence. Both tests assume
+independent runs with log-normal noise.</li>
 <li>A store with an unusable run, such as one with errors, is marked and not ranked.</li>
-<li>A figure is the median of its runs, or their geometric mean if choose has measured it.</li>
-<li>Rates include the compactions that writes left behind, if that is known of all stores.</li>
-<li>A version is old, and grey, once a newer one of the store has been measured.</li></ul></section>
-<section><h2>Why you may believe it</h2><ul>
-<li>Every result has a fixed address, and the command that repeats it.</li>
-<li>Whoever makes one of the stores must say so, and is marked.</li>
-<li>"Repeated by" counts others, by name, who have run a result again and found the same
-amplification, and for each pair of stores the same order and a ratio within a factor of
-${RATIO_CHANGE_MAX}. Repeats that disagree, find other ratios or are inconclusive have marks of
-their own.</li>
-<li>No result is changed or removed. One that is wrong is corrected or withdrawn: it leaves the
-tables, and its address says why.</li>
-<li>Figures are checked against each other, and against a checksum. That finds slips and edits, not
-a careful forgery: only a repeat does.</li></ul></section>
-<section><h2>Taking part</h2>
+<li>Each value is the median of the runs, or their geometric mean for results of
+<code>ringbench choose</code>.</li>
+<li>Throughput includes the time for pending compactions, if it was measured for all stores.</li>
+<li>A version is marked as old, and shown in grey, once a newer version has been measured.</li>
+</ul></section>
+<section><h2>Why you can trust the results</h2><ul>
+<li>Every result has a permanent address and includes the command that repeats it.</li>
+<li>A publisher who develops one of the stores must declare this, and gets a badge.</li>
+<li>"Repeated by" counts the other named publishers who repeated a result and found the same
+amplification and, for each pair of stores, the same order and a ratio within a factor of
+${RATIO_CHANGE_MAX}. Repeats that disagree, find different ratios or are inconclusive get separate
+badges.</li>
+<li>Results are never edited or deleted. A wrong result is corrected or withdrawn: it is removed
+from the tables, and its page gives the reason.</li>
+<li>Values are checked for consistency with each other and against a checksum. This detects mistakes
+and edits. Only a repeat can detect a careful forgery.</li></ul></section>
+<section><h2>Contributing</h2>
 <p>Measure with ringbench, then add the result to a copy of this site's repository:</p>
 <pre>ringbench publish results/mine --to SITE --by "Your name"
 ringbench publish --check --to SITE</pre>
-<p>Send the one new file in <code>data/</code> as a pull request. With it you put its data under the
-licence ${licence}.</p></section>`;
+<p>Submit the new file in <code>data/</code> as a pull request. By doing so, you license its data
+under ${licence}.</p></section>`;
 }

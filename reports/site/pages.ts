@@ -1,4 +1,5 @@
-// The page of one result, and that of one question with all its results.
+// The page of a single result, and the page of a question (a workload on a kind of machine) with
+// all its results.
 
 import type { SiteSettings } from "../model/publish.ts";
 import type { Result } from "../model/result.ts";
@@ -35,7 +36,7 @@ ${standingTable(standing, listed)}</section>\n`;
   const doubts = environment.warnings.map((line) => html`<li>${line}</li>`);
   const body = html`<p class="meta">${formatInstant(startedAt)} by ${by}${trustMarks(listed)}<br>
 ${machine}</p>${noticeOf(listed)}${told && html`<div class="verdict">${told}</div>`}
-${doubts.length === 0 ? "" : html`<div class="warnings"><h2>Doubts</h2><ul>${doubts}</ul></div>`}
+${doubts.length === 0 ? "" : html`<div class="warnings"><h2>Caveats</h2><ul>${doubts}</ul></div>`}
 ${listed.copies === undefined ? renderAgreement(result) : ""}${sections}
 ${claimsSection([result])}${repeatSection(listed, result)}`;
   return sitePage(site, { title, up: UP, body });
@@ -53,32 +54,33 @@ function noticeOf({ notice }: Listed): Markup | undefined {
   if (notice === undefined) return undefined;
   const { at, by, reason, correctedBy } = notice;
   const what = correctedBy === undefined ? "Withdrawn" : "Corrected";
-  const instead = correctedBy && html`<p>${linkTo(correctedBy)} takes its place.</p>`;
+  const instead = correctedBy && html`<p>${linkTo(correctedBy)} replaces this result.</p>`;
   return html`<div class="warnings" id="notice">
 <h2>${what} on ${at.slice(0, 10)}${by && ` by ${by}`}</h2><p>${reason}</p>${instead}
-<p>The figures below are in no table.</p></div>`;
+<p>The values below are excluded from all rankings.</p></div>`;
 }
 
 function repeatSection({ address, repeats, copies, repeatedBy }: Listed, result: Result): Markup {
   const { command, experiment, environment, modules = [], skipped } = result;
   const { ringbench, gitCommit, gitDirty, node, kernel } = environment;
-  const commit = gitCommit && ` at ${gitCommit.slice(0, 10)}${gitDirty ? ", with changes" : ""}`;
+  const commit =
+    gitCommit && ` at ${gitCommit.slice(0, 10)}${gitDirty ? " (uncommitted changes)" : ""}`;
   const file = html`<a href="${UP}${dataPath(address)}" download>${address}.json</a>`;
   const again =
     experiment === undefined
-      ? html`<p>${file} has its figures.</p>`
-      : html`<p>Save ${file}, which has its figures and all its settings. This measures the same,
-and says whether you find the same:</p>
+      ? html`<p>${file} contains the data of this result.</p>`
+      : html`<p>Save ${file}, which contains the data and all settings of this result. The
+following command repeats the measurement and reports whether your result agrees:</p>
 <pre>ringbench run ${address}.json --out results/again</pre>`;
   const external = new Set(result.rows.filter((row) => row.external).map((row) => row.engine));
   const lines = [
-    ...[...external].map((name) => html`${name} is not built in: its author chose its name.`),
-    ...modules.map(({ path, sha256 }) => html`It needs the code of ${path} (SHA-256 ${sha256}).`),
-    ...skipped.map(({ engine, reason }) => html`${engine} was left out: ${reason}`),
+    ...[...external].map((name) => html`${name} is not built in: its name is unverified.`),
+    ...modules.map(({ path, sha256 }) => html`It requires the module ${path} (SHA-256 ${sha256}).`),
+    ...skipped.map(({ engine, reason }) => html`${engine} was skipped: ${reason}`),
     ...(repeats
       ? [html`It repeats ${linkTo(repeats.address)}, and ${OUTCOME_VERBS[repeats.outcome][0]}.`]
       : []),
-    ...(copies ? [html`It has rows of ${linkTo(copies)}, so it does not count as a repeat.`] : []),
+    ...(copies ? [html`It copies rows from ${linkTo(copies)}, so it is not a repeat.`] : []),
     ...repeatedBy.map(({ by = "anonymous", machine, ...other }) => {
       const [verdict] = OUTCOME_VERBS[other.repeats!.outcome];
       return html`The repeat ${linkTo(other.address)} by ${by} ${verdict} (${machine}).`;
@@ -109,7 +111,7 @@ function standingTable(
     const marks = [
       ...(leaders.includes(name) ? [leaders.length === 1 ? "first" : "may be first"] : []),
       ...(problem === undefined ? [] : [problem]),
-      ...(makerOf.includes(store) ? ["by its makers"] : []),
+      ...(makerOf.includes(store) ? ["measured by its developer"] : []),
     ];
     const percent = (100 * getBarLength(each)) / most || 0;
     const range = count === 1 ? "1 run" : `${format(min)} to ${format(max)}, ${count} runs`;
@@ -125,10 +127,12 @@ ${hasP99 ? html`<td>${formatNanoseconds(p99Ns)}</td>` : ""}</tr>\n`;
 ${hasP99 ? html`<th class="n">p99</th>` : ""}</tr></thead><tbody>${rows}</tbody></table></div>`;
 }
 
-/** Older results of a question are links. */
+/**
+ * Maximum number of results of a question that are shown as tables. Older results are only linked.
+ */
 const TABLES_MAX = 20;
 
-/** @param entries the newest first */
+/** @param entries the entries, newest first */
 export function questionPage(
   site: SiteSettings,
   entries: readonly Entry[],

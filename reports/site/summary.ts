@@ -1,7 +1,8 @@
-// What a site shows of a result: for each question that it answers, the standing of its stores.
+// The summary of a result that a site shows: a ranking of its stores for each question that it
+// answers. A question is a workload on a kind of machine.
 //
-// Stores stand side by side only if one result has measured them, at equal settings. Results of the
-// same question, which is the same work on the same kind of machine, stand below each other.
+// Stores are ranked against each other only within one result, with equal settings. Different
+// results for the same question are listed one after another.
 
 import { addressOf } from "../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
@@ -43,36 +44,39 @@ import {
 import { formatBytes, formatDigits } from "../text/format.ts";
 
 export interface StoreStanding extends Spread {
-  /** With its settings, and its durability where that is not the one that was asked for. */
+  /**
+   * The store's name with its settings, and with its durability level if that differs from the
+   * requested one.
+   */
   readonly name: string;
-  /** Without them. */
+  /** The store's name without settings or durability level. */
   readonly store: string;
   readonly version: string;
-  /** The time of its commit, which orders the versions of our own engines within a release. */
+  /** The commit time, which orders the versions of the built-in engines within a release. */
   readonly committedAt: string | undefined;
   readonly p99Ns: number | undefined;
-  /** Why its runs may not be compared; undefined if they may. */
+  /** The reason why the store's runs cannot be compared; undefined if they can. */
   readonly problem: string | undefined;
 }
 
 export interface Standing {
-  /** The same for results that have done the same work on the same kind of machine. */
+  /** An id shared by all results that ran the same workload on the same kind of machine. */
   readonly question: string;
   readonly traffic: string;
   readonly size: string;
   readonly durability: string;
   readonly conditions: string;
-  /** Whether the figures are the p99 of response times, and not rates. */
+  /** Whether the values are p99 response times rather than throughputs. */
   readonly isLatency: boolean;
   /** The title of the metric that ranks the stores. */
   readonly metric: string;
-  /** The best first, and those with a problem last. */
+  /** The stores, best first. Stores with a problem come last. */
   readonly stores: readonly StoreStanding[];
-  /** Those that may be first; none if the stores are not ranked. */
+  /** The names of the stores that may be the best; empty if the stores are not ranked. */
   readonly leaders: readonly string[];
-  /** How sure that is, in a few words. */
+  /** The confidence in the leaders, as a short label. The field name is stored in `.built.json`. */
   readonly sure: string;
-  /** The verdict in sentences. */
+  /** The full text of the verdict. */
   readonly text: string;
 }
 
@@ -81,14 +85,16 @@ export interface Summary {
   readonly title: string;
   readonly startedAt: string;
   readonly by: string | undefined;
+  /** The stores that the publisher develops. */
   readonly makerOf: readonly string[];
   readonly machine: string;
+  /** One ranking per question. The field name is stored in `.built.json`. */
   readonly standings: readonly Standing[];
-  /** The result that this one has run again. */
+  /** The earlier result that this result repeats, and the outcome of the comparison. */
   readonly repeats?: { readonly address: string; readonly outcome: Outcome };
-  /** Hashes of its rows, which reveal a repeat that has copied them. */
+  /** Hashes of the result's rows, used to detect a repeat that copied them. */
   readonly fingerprints: readonly string[];
-  /** Its lines of the table of all runs, without their first columns. */
+  /** The result's lines in `all.csv`, without the address and status columns. */
   readonly csv: readonly string[];
 }
 
@@ -112,10 +118,13 @@ export function summaryOf({ result, publisher }: Published): Summary {
   };
 }
 
-/** Returns the more serious of the outcomes of its claims and of its pairs. */
+/**
+ * Returns the outcome of a repeat: the worse of the outcomes for its claims and for its pairs of
+ * stores.
+ */
 function findOutcome({ claims = [], agreement }: Result): Outcome {
   const others = claims.filter(({ claim, verdict, before }) => {
-    // A claim that neither result decides says nothing about their agreement.
+    // A claim that is undecided in both results is no evidence for or against their agreement.
     return claim !== AGREEMENT_CLAIM && !(verdict === "undecided" && before === verdict);
   });
   const [ofClaims, ofPairs] = [countedRepeat(others), agreement?.outcome];
@@ -130,7 +139,9 @@ function machineText({ cpuModel, cores, memoryBytes, platform, fileSystem }: Env
   return [...parts, ...(fileSystem === undefined ? [] : [fileSystem])].join(", ");
 }
 
-/** Settings of a command that say which stores ran, and how often: not what they had to do. */
+/**
+ * Command settings that select the stores and the number of runs, and do not define the workload.
+ */
 const NOT_THE_WORK = new Set([
   ...["engine", "engines", "engineSettings", "benchmarks", "repeat", "seed", "seconds"],
   "compression",
@@ -143,13 +154,13 @@ function standingOf(result: Result, set: ComparisonSet): Standing {
   const key = [machineKey(environment), conditionsKey(row), Object.fromEntries(work)];
   const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const choice = Object.hasOwn(choices, set.benchmark) ? choices[set.benchmark] : undefined;
-  // A choice ranks databases beside engines, which a set does not.
+  // A choice can rank external databases together with engines, whereas a comparison set cannot.
   const coversChoice = choice?.rows.every(({ engine, failure }) => {
     return failure !== undefined || groups.some(({ subject }) => subject.engine === engine);
   });
   const verdict = setVerdict(set);
   const { metric } = verdict;
-  // An earlier release may have chosen among runs that are unusable by today's test.
+  // An earlier release may have based its choice on runs that the current checks reject.
   const isUsable = groups.every((group) => findGroupProblem(group, metric) === undefined);
   const isChosen = isUsable && coversChoice;
   const places = isChosen ? [] : verdict.places.flat().map(({ group }) => nameOf(group));
@@ -185,7 +196,10 @@ function standingOf(result: Result, set: ComparisonSet): Standing {
   };
 }
 
-/** That of the values; with their keys, as it was asked for, where the rows bear that out. */
+/**
+ * Returns the requested data size (keys and values) if it is plausible for the row, otherwise the
+ * total size of the values.
+ */
 function sizeOf({ records, valueBytes }: Row, askedBytes: number): number {
   const bytes = records * valueBytes;
   return askedBytes >= bytes && askedBytes <= 2 * bytes ? askedBytes : bytes;
@@ -212,12 +226,18 @@ function nameOf(group: Group): string {
   return markExternal(typeof durability === "string" ? `${name} (${durability})` : name, group);
 }
 
-/** Anybody can call a module `rocksdb`, so it must not pass for the engine of that name. */
+/**
+ * A user module can have any name, such as `rocksdb`, so it is marked to distinguish it from the
+ * built-in engine of that name.
+ */
 function markExternal(name: string, group: Group | undefined): string {
   return group?.rows.some(({ external }) => external) ? `${name} (not built in)` : name;
 }
 
-/** Our own engines have the version of the package, which stays the same over many commits. */
+/**
+ * Appends the commit to the version of a built-in engine, because that is the package version,
+ * which stays the same over many commits.
+ */
 function versionOf({ engineVersion }: Group, { ringbench, gitCommit }: Environment): string {
   const isOurs = engineVersion === ringbench && gitCommit !== undefined;
   return isOurs ? `${engineVersion}+${gitCommit.slice(0, 7)}` : engineVersion;
@@ -229,7 +249,8 @@ function leadOfChoice({ answer: told }: Result, set: ComparisonSet, choice: Choi
   const { answer, rows, pairs } = choice;
   const [best] = answer.engines;
   if (told?.proved?.includes(set.benchmark) === false) {
-    const text = "Among settings, only a proof that they have passed names the best.";
+    const text =
+      "Tuned settings are ranked only after a confirmation run shows that they beat the defaults.";
     return { leaders: [], sure: "not ranked", text };
   }
   if (best === undefined || rows.length === 1) {
@@ -248,8 +269,8 @@ function leadOfChoice({ answer: told }: Result, set: ComparisonSet, choice: Choi
   if (leaders.length > 1) return { leaders, sure: EQUIVALENT, text };
   const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);
   const isFair = next !== undefined && labelOf(next.slower, rows) === next.slower;
-  if (!isFair || labelOf(best, rows) !== best) return { leaders, sure: "sure", text };
-  const sure = `sure: ${formatDigits(next.ratio)} x ${next.slower} (${rangeOf(next)})`;
+  if (!isFair || labelOf(best, rows) !== best) return { leaders, sure: "high confidence", text };
+  const sure = `high confidence: ${formatDigits(next.ratio)} x ${next.slower} (${rangeOf(next)})`;
   return { leaders, sure, text };
 }
 

@@ -1,14 +1,17 @@
-// What a choice says of other amounts of data than the one that was measured.
+// Text that extrapolates the results of `choose` to data sizes other than the measured one.
 
 import type { Choice, Scale } from "../model/choice.ts";
 import { ABSENT, formatBytes, formatDuration } from "./format.ts";
 
-/** Marks an answer that was measured with less data than was asked for. */
+/** Returns the note for a result that was measured with less data than requested. */
 export function scaleText({ asked, measured }: Scale): string {
   const sizes = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
     return `${formatBytes(dataBytes)} of data and ${formatBytes(memoryBytes)} of memory`;
   };
-  return `Scaled down: measured with ${sizes(measured)}, in the ratio of ${sizes(asked)}.`;
+  return (
+    `Scaled down: measured with ${sizes(measured)}, the same ` +
+    `ratio as the requested ${sizes(asked)}.`
+  );
 }
 
 export const GIB = 2 ** 30;
@@ -20,7 +23,7 @@ export const GROWTH_METRICS = [
 ] as const;
 
 interface GrowthTable {
-  /** The titles first. */
+  /** The rows of the table, starting with the header. */
   readonly cells: readonly (readonly string[])[];
   readonly note: string;
 }
@@ -49,7 +52,10 @@ function formatSlope(
   return high > 0 ? `${NOT_MEASURABLE} (up to +${format(high)})` : NOT_MEASURABLE;
 }
 
-/** What each GiB more adds; of a scaled answer, the figures at the size that was asked for. */
+/**
+ * Tabulates the growth per additional GiB of data or, for a scaled-down result, the values
+ * projected to the requested size.
+ */
 export function growthTable({ growth, scale, rows }: Choice): GrowthTable | undefined {
   if (growth === undefined) return undefined;
   const { fromDataBytes, toDataBytes } = growth;
@@ -69,13 +75,18 @@ export function growthTable({ growth, scale, rows }: Choice): GrowthTable | unde
     });
     return [engine, ...cells];
   });
-  const title = scale ? `Projected to ${formatBytes(scale.asked.dataBytes)}` : "Each GiB more";
+  const title = scale ? `Projected to ${formatBytes(scale.asked.dataBytes)}` : "Per additional GiB";
   const sizes = `${formatBytes(fromDataBytes)} and ${formatBytes(toDataBytes)}`;
-  const cache = scale === undefined ? "" : " The larger cache is added to the memory.";
+  const cache =
+    scale === undefined ? "" : " Memory includes the larger cache of the requested size.";
   const hasRanges = growth.rows.some(({ rangePerGiB }) => rangePerGiB !== undefined);
-  const ranges = hasRanges ? " Ranges have 95 % confidence, by the spread between starts." : "";
+  const ranges = hasRanges
+    ? " Ranges are 95 % confidence intervals, based on the variation between trials."
+    : "";
   return {
     cells: [[title, ...GROWTH_METRICS.map((each) => each.title)], ...lines],
-    note: `Rough: a straight line through ${sizes} of data, with the same cache.${cache}${ranges}`,
+    note:
+      `Rough estimate: linear extrapolation from ${sizes} of data, with the same cache ` +
+      `size.${cache}${ranges}`,
   };
 }

@@ -1,6 +1,8 @@
-// The sentences of choices: the answer over several workloads, and why the other engines lose.
+// The sentences that `choose` prints: the recommendation over several workloads, and the reasons
+// why the other engines were not recommended.
 //
-// "Take" is said of an engine only if no other may be as fast. Else it led.
+// An engine is "recommended" only if no other engine may be as fast. Otherwise the text only says
+// that it led.
 
 import { DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "../analysis/compare.ts";
 import { describeRunsNeeded } from "../analysis/comparison-text.ts";
@@ -14,7 +16,7 @@ import type {
 } from "../model/choice.ts";
 import { compactionLeftText, formatDigits } from "./format.ts";
 
-/** The answer over all workloads, which are the keys, in a sentence or two. */
+/** Summarises the choices, keyed by workload name, in one or two sentences. */
 export function choicesAnswer(choices: ReadonlyMap<string, Choice>): string {
   const all = [...choices];
   if (all.length === 1) return all[0]![1].answer.text;
@@ -24,13 +26,13 @@ export function choicesAnswer(choices: ReadonlyMap<string, Choice>): string {
   const open = all.filter(([, choice]) => rivalsOf(choice, choice.answer.engines[0]).length > 0);
   const where = open.length === all.length ? "" : ` in ${listOf(open.map(([name]) => name))}`;
   const needed = open.flatMap(([, choice]) => findOpenPairs(choice, choice.answer.engines[0]));
-  const doubt = `thers may be as fast${where}: ${describeStartsNeeded(needed)}.`;
+  const doubt = `ther engines may be as fast${where}: ${describeStartsNeeded(needed)}.`;
   const rows = all.flatMap(([, choice]) => choice.rows);
   if (first !== undefined) {
     const name = labelOf(first, rows);
     if (all.every(([, choice]) => choice.rows.length === 1)) return `Only ${name} was measured.`;
     if (open.length === 0) {
-      return `Take ${name}: none was faster in any of the ${all.length} workloads.`;
+      return `Recommended: ${name}. No engine was faster in any of the ${all.length} workloads.`;
     }
     const isAlone = all.every(([, { answer }]) => answer.engines[0] === first);
     const led = isAlone ? "led" : "led or shared the lead";
@@ -47,18 +49,20 @@ export function choicesAnswer(choices: ReadonlyMap<string, Choice>): string {
     .map(([engines, names]) => `${engines} for ${listOf(names)}`)
     .join("; ");
   return open.length === 0
-    ? `The best depends on the traffic: ${parts}.`
-    : `The lead changed with the traffic: ${parts}. O${doubt}`;
+    ? `The best engine depends on the workload: ${parts}.`
+    : `The leader varied with the workload: ${parts}. O${doubt}`;
 }
 
-/** Returns notes on what a reader may get wrong about an answer. */
+/** Returns notes that prevent common misreadings of a recommendation. */
 export function answerNotes(choices: readonly Choice[]): string[] {
   const isMemory = choices.some(({ answer }) => answer.engines.includes("memory"));
-  // Answers for several ratios have them in their names.
+  // If the choices cover several compression ratios, their names already include the ratio.
   const [ratio, ...others] = new Set(choices.map(({ compressionRatio }) => compressionRatio));
   return [
-    // Its name suggests that nothing is stored.
-    ...(isMemory ? ["memory keeps its data on disk too; all keys stay in RAM."] : []),
+    // The name of the `memory` engine wrongly suggests that it persists nothing.
+    ...(isMemory
+      ? ["The memory engine also persists its data to disk; all keys stay in RAM."]
+      : []),
     ...(ratio === undefined || others.length > 0 ? [] : [describeCompression(ratio)]),
   ];
 }
@@ -76,7 +80,10 @@ export function listOf(names: readonly string[], word: "and" | "or" = "and"): st
     : `${names.slice(0, -1).join(", ")} ${word} ${names.at(-1)}`;
 }
 
-/** `lmdb (group)`: an engine, with its durability where that is not what was asked for. */
+/**
+ * Returns the engine's name, with its durability level if that differs from the requested one:
+ * `lmdb (group)`.
+ */
 export function labelOf(engine: string, rows: readonly ChoiceRow[]): string {
   const level = levelOf(engine, rows);
   return level === undefined ? engine : `${engine} (${level})`;
@@ -86,23 +93,28 @@ function levelOf(engine: string, rows: readonly ChoiceRow[]): string | undefined
   return rows.find((row) => row.engine === engine && row.durability !== undefined)?.durability;
 }
 
-/** Whether a factor between two engines says something: they promise the same. */
+/**
+ * Returns whether both engines ran at the same durability level, so that their ratio is meaningful.
+ */
 export function isFair({ faster, slower }: OrderedPair, rows: readonly ChoiceRow[]): boolean {
   return levelOf(faster, rows) === levelOf(slower, rows);
 }
 
-/** Whether the engine was measured, and surely keeps every wish. */
+/** Returns whether the engine was measured and was shown to meet every requirement. */
 export function isFit({ failure, misses, wishes = [] }: ChoiceRow): boolean {
   const isKept = misses === undefined && wishes.every(({ verdict }) => verdict === "kept");
   return failure === undefined && isKept;
 }
 
-/** Whether it may keep every wish, but the figures do not tell. */
+/**
+ * Returns whether the measurements are inconclusive as to whether the engine meets every
+ * requirement.
+ */
 export function isOpen(row: ChoiceRow): boolean {
   return row.failure === undefined && row.misses === undefined && !isFit(row);
 }
 
-/** Engines that could be the answer as well. */
+/** Returns the other eligible engines that may be as fast as `best`. */
 export function rivalsOf(
   { rows, pairs, undecided, method }: Pick<Choice, "rows" | "pairs" | "undecided" | "method">,
   best = "",
@@ -113,13 +125,16 @@ export function rivalsOf(
     .filter((engine) => engine !== best);
   return others.filter((engine) => {
     const pair = pairs.find(({ faster, slower }) => faster === best && slower === engine);
-    // The stored answers of method 1 also doubt a lead whose interval reaches into the margin.
+    // Results stored by version 1 of the method (`method` is undefined) also treat a lead as
+    // inconclusive if its confidence interval overlaps the margin.
     if (pair !== undefined) return method === undefined && pair.ciPercent[0] < 100 * DEFAULT_MARGIN;
     return undecided.some((names) => names.includes(engine) && names.includes(best));
   });
 }
 
-/** Returns the inconclusive comparisons of the best engine with those that keep the limits. */
+/**
+ * Returns the inconclusive comparisons of the best engine with engines that meet the requirements.
+ */
 export function findOpenPairs(
   { rows, inconclusive = [] }: Pick<Choice, "rows" | "inconclusive">,
   best: string | undefined,
@@ -128,16 +143,19 @@ export function findOpenPairs(
   return inconclusive.filter(({ ahead, behind }) => ahead === best && fit.includes(behind));
 }
 
-/** Returns `about 12 starts of each would decide (--seconds 90)`, for the hardest question. */
+/**
+ * Estimates the trials needed for the hardest comparison: `about 12 trials of each would decide
+ * (--seconds 90)`.
+ */
 export function describeStartsNeeded(questions: readonly StartsNeeded[]): string {
   const runs = questions.map(({ startsNeeded = 0 }) => ({ runsNeeded: startsNeeded }));
-  const text = describeRunsNeeded(runs, "starts");
+  const text = describeRunsNeeded(runs, "trials");
   const seconds = Math.max(0, ...questions.map(({ secondsNeeded = 0 }) => secondsNeeded));
   const isKnown = seconds > 0 && runs.every(({ runsNeeded }) => runsNeeded < RUNS_NEEDED_MAX);
   return isKnown ? `${text} (--seconds ${seconds})` : text;
 }
 
-/** `1.01 to 5.75`: between which factors the lead is. */
+/** Formats the confidence interval of a lead as speedup factors: `1.01 to 5.75`. */
 export function rangeOf({ ciPercent }: Pick<OrderedPair, "ciPercent">): string {
   return ciPercent.map((percent) => formatDigits(leadOf(percent))).join(" to ");
 }
@@ -147,14 +165,16 @@ function leadOf(percent: number): number {
   return 1 + percent / 100;
 }
 
-/** Without a factor where the two engines do not promise the same. */
+/** Describes a lead, omitting the factor if the two engines ran at different durability levels. */
 function leadText(pair: OrderedPair, rows: readonly ChoiceRow[]): string {
   const faster = labelOf(pair.faster, rows);
   if (!isFair(pair, rows)) return `slower than ${faster}`;
   return `${faster} was ${formatDigits(pair.ratio)} times as fast (${rangeOf(pair)})`;
 }
 
-/** Choices of method 1 have no ratio for such a pair. */
+/**
+ * Describes an inconclusive comparison. Version 1 of the method stored no ratio for such a pair.
+ */
 function describeRivalry({ rows, inconclusive }: Choice, engine: string, best: string): string {
   const text = `inconclusive against ${labelOf(best, rows)}`;
   const pair = inconclusive?.find(({ ahead, behind }) => ahead === best && behind === engine);
@@ -163,13 +183,13 @@ function describeRivalry({ rows, inconclusive }: Choice, engine: string, best: s
 }
 
 function doubtText({ wish, range, problem }: JudgedWish): string {
-  if (problem !== undefined) return `may keep ${wish} or not: ${problem}`;
+  if (problem !== undefined) return `may or may not meet ${wish}: ${problem}`;
   return range === undefined
-    ? `has no figure to tell whether it keeps ${wish}`
-    : `may keep ${wish} or not: it is at ${range}`;
+    ? `has no measurement to check against ${wish}`
+    : `may or may not meet ${wish}: measured ${range}`;
 }
 
-/** One line for each engine that is not the answer, or whose figures need a remark. */
+/** Returns one line for each engine that was not recommended, or whose results need a remark. */
 export function choiceReasons(choice: Choice): string[] {
   const { answer, rows, pairs, undecided } = choice;
   const best = answer.engines[0];
@@ -181,17 +201,19 @@ export function choiceReasons(choice: Choice): string[] {
       engine !== best &&
       undecided.some((names) => names.includes(engine) && names.includes(best ?? ""));
     const why = [
-      ...(failure === undefined ? [] : [`left out: ${failure}`]),
-      ...misses.map((text) => `does not keep ${text}`),
+      ...(failure === undefined ? [] : [`excluded: ${failure}`]),
+      ...misses.map((text) => `does not meet ${text}`),
       ...wishes.filter(({ verdict }) => verdict === "undecided").map(doubtText),
       ...(pair === undefined ? [] : [leadText(pair, rows)]),
       ...(isRival ? [describeRivalry(choice, engine, best!)] : []),
-      ...(address === undefined ? [] : [`runs at ${address}: only its answers are measured`]),
+      ...(address === undefined
+        ? []
+        : [`runs at ${address}, so only client-side metrics are measured`]),
       ...(durability === undefined
         ? []
-        : [`works at durability ${durability}, to keep what was flushed`]),
+        : [`runs at durability ${durability}, because a weaker level could lose flushed data`]),
       ...(compactionLeftBytes === undefined ? [] : [compactionLeftText(compactionLeftBytes)]),
-      ...(unsteady.length === 0 ? [] : [`still changing: ${unsteady.join(", ")}`]),
+      ...(unsteady.length === 0 ? [] : [`had not stabilised: ${unsteady.join(", ")}`]),
     ];
     return why.length === 0 ? [] : [`${labelOf(engine, rows)}: ${why.join("; ")}`];
   });

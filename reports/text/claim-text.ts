@@ -28,7 +28,10 @@ export function describeCase({ measured, interval, reason }: ClaimCase, unit: st
   return reason === undefined ? text : `${text}; ${reason}`;
 }
 
-/** Of several settings, returns the range of their values and the case that decided. */
+/**
+ * Describes a claim's measured value. For a claim over several settings, returns the range of the
+ * values and the worst case.
+ */
 function describeClaim(claim: JudgedClaim): string {
   const { cases = [], worst, unit } = claim;
   const values = cases.flatMap(({ measured }) => measured ?? []);
@@ -37,7 +40,7 @@ function describeClaim(claim: JudgedClaim): string {
   return `${range}; worst with ${worst}: ${describeCase(claim, unit)}`;
 }
 
-/** `28 of 30 claims hold, 1 fails, 1 is undecided.` */
+/** Counts the verdicts: `28 of 30 claims hold, 1 fails, 1 is undecided.` */
 export function claimsSummary(claims: readonly JudgedClaim[]): string {
   const countOf = (verdict: ClaimVerdict) =>
     claims.filter((each) => each.verdict === verdict).length;
@@ -56,7 +59,10 @@ export function claimsSummary(claims: readonly JudgedClaim[]): string {
 
 export const CLAIM_HEAD = ["claim", "verdict", "measured", "published"] as const;
 
-/** The cells of a claim, then those of each setting where one of several decided it. */
+/**
+ * Returns the table row of a claim, followed by one row per setting if the settings differ in their
+ * verdicts or in the reason for being undecided.
+ */
 export function claimRows(claim: JudgedClaim): string[][] {
   const { cases = [], unit, published = "", verdict } = claim;
   const isMixed = cases.some((each) => {
@@ -64,7 +70,7 @@ export function claimRows(claim: JudgedClaim): string[][] {
   });
   const which = cases.length === 0 || isMixed ? "" : `, for each of ${cases.length} settings`;
   const here = claim.holds === undefined ? "" : " (may fail on other machines)";
-  const again = failsAgain(claim) ? " (failed before, too)" : "";
+  const again = failsAgain(claim) ? " (also failed before)" : "";
   return [
     [`${claim.claim}${which}${here}${again}`, verdict, describeClaim(claim), published],
     ...(claim.warning === undefined ? [] : [["  warning", "", claim.warning, ""]]),

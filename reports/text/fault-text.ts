@@ -17,7 +17,7 @@ export const COLUMN_TITLES: Readonly<Record<(typeof FAULT_COLUMNS)[number], stri
   hang: "hang",
 };
 
-/** The text of a cell. Cases are "40 of 8,802" where they have an end. */
+/** Formats a table cell. If the number of possible cases is finite, cases read "40 of 8,802". */
 export function cellOf(row: FaultRow, column: (typeof FAULT_COLUMNS)[number]): string {
   const count = formatCount(row[column]);
   const isOfMany = column === "cases" && row.possible !== undefined;
@@ -36,9 +36,9 @@ export function faultText({ rows, skipped, seed, partial }: FaultResult): string
       : [`${engine}, ${fault}: ${example.what}`, `  ${example.command}`];
   });
   const notes = [
-    ...(partial ? ["interrupted before all was tried"] : []),
+    ...(partial ? ["interrupted before all cases had run"] : []),
     ...notesOf(rows),
-    ...skipped.map(({ engine, reason }) => `${engine} was left out: ${reason}`),
+    ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
   ];
   const parts = [
     cells.length === 0 ? [] : alignCells([head, ...cells]),
@@ -50,7 +50,7 @@ export function faultText({ rows, skipped, seed, partial }: FaultResult): string
   return `${text.join("\n\n")}\n`;
 }
 
-/** One line for each reason, with the engines and faults that it holds for. */
+/** Returns one line per distinct note, with the engines and faults that it applies to. */
 export function notesOf(rows: readonly FaultRow[]): string[] {
   const noted = rows.filter(({ note }) => note !== undefined);
   return [...Map.groupBy(noted, ({ note }) => note!)].map(([note, its]) => {
@@ -63,13 +63,14 @@ export function notesOf(rows: readonly FaultRow[]): string[] {
 export function verdictOf(rows: readonly FaultRow[]): string {
   const tried = rows.filter(({ cases }) => cases > 0);
   const engines = [...new Set(tried.map(({ engine }) => engine))];
-  if (engines.length === 0) return "No case was tried.";
+  if (engines.length === 0) return "No cases were run.";
   const liars = engines.filter((name) => {
     return rows.some((row) => row.engine === name && liesOf(row) > 0);
   });
   const honest = engines.filter((name) => !liars.includes(name));
   const one = (names: readonly string[]) => names.join(", ");
-  if (liars.length === 0) return `No lie, crash or hang of ${one(honest)} in these cases.`;
-  const rest = honest.length === 0 ? "" : ` Of ${one(honest)}: none.`;
-  return `Wrong or missing data without an error, a crash or a hang: ${one(liars)}.${rest}`;
+  if (liars.length === 0)
+    return `No silent data loss, wrong data, crash or hang in these cases: ${one(honest)}.`;
+  const rest = honest.length === 0 ? "" : ` Not affected: ${one(honest)}.`;
+  return `Crashed, hung, or returned wrong or missing data without an error: ${one(liars)}.${rest}`;
 }

@@ -1,14 +1,14 @@
-// Formats figures for people: three significant digits and a unit. All functions are pure, and an
-// absent figure is a dash, never 0.
+// Formats values for display: three significant digits and a unit. All functions are pure, and an
+// absent value is shown as a dash, never as 0.
 
 import { oneLine } from "./plain-text.ts";
 
-/** Text for an absent figure. */
+/** Text for an absent value. */
 export const ABSENT = "–";
 
 const THIN_SPACE = "\u202f";
 
-/** 1234567 -> `1,234,567`. Rounds to whole numbers. */
+/** 1234567 -> `1,234,567`. Rounds to an integer. */
 export function formatCount(value: number | undefined): string {
   if (value === undefined || !Number.isFinite(value)) return ABSENT;
   const digits = Math.round(Math.abs(value)).toString();
@@ -68,7 +68,7 @@ export function formatRate(opsPerSec: number | undefined): string {
   return inSteps(opsPerSec, RATE_STEPS, THIN_SPACE);
 }
 
-/** Nanoseconds in the largest unit with a whole part: 4500 -> `4.50 µs`. */
+/** Nanoseconds in the largest unit that gives a value of at least 1: 4500 -> `4.50 µs`. */
 export function formatNanoseconds(ns: number | undefined): string {
   if (ns === undefined || !Number.isFinite(ns)) return ABSENT;
   return inSteps(ns, TIME_STEPS, THIN_SPACE);
@@ -82,7 +82,7 @@ export function formatBytes(bytes: number | undefined): string {
 }
 
 export function compactionLeftText(bytes: number): string {
-  return `${formatBytes(bytes)} of compaction left`;
+  return `${formatBytes(bytes)} of compaction pending`;
 }
 
 /** Milliseconds as `850 ms`, `12.3 s`, `3 min 20 s`, `2 h 5 min`. */
@@ -113,12 +113,12 @@ export function formatInstant(iso: string): string {
   return match ? `${match[1]} ${match[2]} UTC` : iso;
 }
 
-/** A ratio of two figures: 2.13 -> `2.13 times`. */
+/** A ratio of two values: 2.13 -> `2.13 times`. */
 export function formatTimes(ratio: number): string {
   return `${formatDigits(ratio)} times`;
 }
 
-/** Quotes a command so that a POSIX shell parses it into the same words. */
+/** Quotes a command so that a POSIX shell parses it into the same arguments. */
 export function formatCommand(command: readonly string[]): string {
   return command.map(shellWord).join(" ");
 }
@@ -148,7 +148,7 @@ export function formatNames(names: readonly string[]): string {
   return parts.length < 2 ? parts.join("") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}`;
 }
 
-/** Rounds a share, but shows 0 or 100 only for exactly these values. */
+/** Formats a fraction as a percentage. Shows 0 % or 100 % only for exactly those values. */
 export function formatPercent(fraction: number): string {
   const text = (100 * fraction).toFixed(2);
   if (fraction > 0 && text === "0.00") return "<0.01 %";

@@ -1,5 +1,5 @@
-// What stores promised to those who read and write, and what was seen: for the page and the
-// terminal.
+// Describes the consistency that each store promises and the anomalies that were observed, for the
+// report page and the terminal.
 
 import type { Result, Staleness, StorePromise } from "../model/result.ts";
 import { formatCount } from "./format.ts";
@@ -7,30 +7,32 @@ import { runNames } from "./run-names.ts";
 
 export interface Judgement {
   readonly name: string;
-  /** As a sentence: what was promised and seen. */
+  /** The promised consistency and the observations, as sentences. */
   readonly text: string;
-  /** The shortest history that shows what went wrong, a line for each event. */
+  /** The shortest history that shows the anomaly, with one line per event. */
   readonly example: readonly string[];
   /** Whether nothing was lost, no read was stale, and all guarantees held. */
   readonly isSound: boolean;
 }
 
 const PROMISED: Readonly<Record<StorePromise, string>> = {
-  linearizable: "Promised: reads and writes are linearizable, whatever fails",
+  linearizable: "Promised: reads and writes are linearizable under any failure",
   fresh: "Promised: reads see every acknowledged write",
-  "fresh until failover":
-    "Promised: reads see every acknowledged write until another server takes over",
-  eventual: "Promised: nothing, reads may be out of date",
+  "fresh until failover": "Promised: reads see every acknowledged write until a failover",
+  eventual: "Promised: no guarantee, reads may be stale",
 };
 
-/** Of stores that promise no more to those who read, but lose no acknowledged write. */
+/** The wording for stores that have weak read guarantees but never lose an acknowledged write. */
 const KEPT: Readonly<Partial<Record<StorePromise, string>>> = {
   "fresh until failover":
-    "Promised: no acknowledged write is lost, and reads see each until another server takes over",
-  eventual: "Promised: no acknowledged write is lost, but reads may be out of date",
+    "Promised: no acknowledged write is lost, and reads see every such write until a failover",
+  eventual: "Promised: no acknowledged write is lost, but reads may be stale",
 };
 
-/** Of stores that promise something, and of all whose reads were judged if a write is gone. */
+/**
+ * Returns a summary for each run whose store states a guarantee. If any run lost a write, includes
+ * every run whose reads were checked.
+ */
 export function judgements(result: Result): Judgement[] {
   const { rows } = result;
   const nameOf = runNames(result);
@@ -47,17 +49,22 @@ function textOf(staleness: Staleness): string {
   const { promise, linearizable, keepsWrites } = staleness;
   const kept = keepsWrites && promise !== undefined ? KEPT[promise] : undefined;
   const promised = promise === undefined ? "" : `${kept ?? PROMISED[promise]}. `;
-  const broken = promise !== undefined && isBroken(staleness, promise) ? "Broken: " : "Seen: ";
+  const broken =
+    promise !== undefined && isBroken(staleness, promise) ? "Violated: " : "Observed: ";
   const order = linearizable === undefined ? "" : `; ${orderOf(linearizable)}`;
   return `${promised}${broken}${seen(staleness)}${order}.`;
 }
 
-/** Whether what was seen can be no failover. */
+/**
+ * Returns whether the observed anomalies violate the guarantee, so that a failover cannot explain
+ * them.
+ */
 function isBroken(staleness: Staleness, promise: StorePromise): boolean {
   const { linearizable, staleReads, gone = 0, goneEarlier = 0, keepsWrites } = staleness;
   if (keepsWrites && gone + goneEarlier > 0) return true;
   if (promise !== "linearizable" && promise !== "fresh") return false;
-  // A history may be of some records only, or too hard to judge.
+  // The counters come first, because the linearizability check may cover only some records or may
+  // time out.
   if (staleReads + gone + goneEarlier > 0) return true;
   return promise === "linearizable" && linearizable?.verdict === false;
 }
@@ -74,29 +81,33 @@ function seen(staleness: Staleness): string {
   const { ownWritesMissed, readsGoneBack } = staleness;
   const count = (n: number) => (n === 0 ? "none" : formatCount(n));
   const more = [
-    { of: unread, what: "records that could not be read at the end" },
-    { of: goneEarlier, what: "writes from before the measurement gone too" },
+    { total: unread, label: "records that could not be read at the end" },
+    { total: goneEarlier, label: "writes from before the measurement also lost" },
     {
-      of: lostUpdates - gone - goneEarlier,
-      what: "updates undone by clients that had not seen them",
+      total: lostUpdates - gone - goneEarlier,
+      label: "updates overwritten by clients that had not seen them",
     },
-    { of: ownWritesMissed, what: "reads that missed a write of their own client" },
-    { of: readsGoneBack, what: "reads older than the one before" },
+    { total: ownWritesMissed, label: "reads that missed their own client's write" },
+    { total: readsGoneBack, label: "reads older than their client's previous read" },
   ];
   return [
-    `${count(gone)} of ${formatCount(writes)} acknowledged writes gone at the end`,
+    `${count(gone)} of ${formatCount(writes)} acknowledged writes lost`,
     `${count(staleReads)} of ${formatCount(reads)} reads stale`,
-    ...more.filter(({ of }) => of > 0).map(({ of, what }) => `${formatCount(of)} ${what}`),
+    ...more
+      .filter(({ total }) => total > 0)
+      .map(({ total, label }) => `${formatCount(total)} ${label}`),
   ].join(", ");
 }
 
 function orderOf({ verdict, operations, keys }: NonNullable<Staleness["linearizable"]>): string {
   const of = `the ${formatCount(operations)} operations on ${formatCount(keys)} records`;
-  if (verdict === "unknown") return `whether ${of} are linearizable took too long to tell`;
+  if (verdict === "unknown") return `the linearizability check of ${of} timed out`;
   return `${of} are ${verdict ? "" : "not "}linearizable`;
 }
 
-/** A write that is gone says more than a read that missed it. */
+/**
+ * Prefers the example of a lost write, which is more informative than a read that missed the write.
+ */
 function exampleOf({ goneExample, linearizable }: Staleness): readonly string[] {
   return goneExample ?? linearizable?.example ?? [];
 }

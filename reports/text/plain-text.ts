@@ -1,9 +1,12 @@
-// Escapes untrusted text for its medium. Names of engines, titles, notes and errors may contain
-// control sequences of a terminal, Markdown, or markup.
+// Escapes untrusted text for a terminal, Markdown or HTML. Engine names, titles, notes and errors
+// may contain terminal control sequences, Markdown or markup.
 
-/** Control characters but tab and line feed, bidirectional controls, and what XML forbids. */
+/**
+ * Control characters except tab and line feed, bidirectional controls, and characters that XML
+ * forbids.
+ */
 const COMMANDS =
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what this is about.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose.
   /[\0-\x08\v-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufffe\uffff]/g;
 
 /** Keeps line breaks. Control characters are escaped as in JSON, so JSON stays equivalent. */
@@ -16,7 +19,7 @@ export function oneLine(text: string): string {
   return visibleText(text.replace(/[\t\n\v\f\r\x85\u2028\u2029]+/g, " "));
 }
 
-/** One line for a paragraph, a heading or a table cell of Markdown, as GitHub reads it. */
+/** Escapes text as one line of a paragraph, heading or table cell in GitHub Flavored Markdown. */
 export function markdownLine(text: string): string {
   return oneLine(text)
     .trim()
@@ -31,7 +34,7 @@ export function markdownBlock(text: string): string {
   return markdownLine(text).replace(/^(\d*)([-+#=.)])/, "$1\\$2");
 }
 
-/** Text for an element or a quoted attribute; keeps line breaks. */
+/** Escapes text for an HTML or XML element or a quoted attribute. Keeps line breaks. */
 export function markupText(text: string): string {
   return visibleText(text)
     .replaceAll("&", "&amp;")

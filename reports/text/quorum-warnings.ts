@@ -1,11 +1,13 @@
-// Reasons to doubt the measured staleness of a cluster. The terminal, JSON and the report all take
-// them from here.
+// Warnings about the reliability of a cluster's measured staleness, shared by the terminal output,
+// the JSON output and the report.
 
 import { overlapOf } from "../analysis/acknowledgements.ts";
 import type { Row, Staleness } from "../model/result.ts";
 import { formatCount, formatDigits, formatDuration } from "./format.ts";
 
-/** A shorter run over a slow link mostly measures its own start, when no write is in transit. */
+/**
+ * A shorter run over a slow link mostly measures its initial phase, when no write is in transit.
+ */
 export const ROUND_TRIPS_MIN = 10;
 
 /** The model is approximate, and reads of the same write are not independent samples. */
@@ -17,7 +19,10 @@ export interface NamedRow {
   readonly row: Row;
 }
 
-/** Returns whether the prediction is well outside the 95 % interval of the measured share. */
+/**
+ * Returns whether the prediction is well outside the 95 % confidence interval of the measured
+ * fraction of stale reads.
+ */
 export function isFarFromPrediction({
   interval: [low, high],
   predicted,
@@ -32,7 +37,7 @@ export function isTooShort({ elapsedNs, staleness }: Row): boolean {
   return elapsedNs / 1e6 < ROUND_TRIPS_MIN * 2 * (staleness?.oneWayMs ?? 0);
 }
 
-/** Returns the warnings for the runs of clusters, each once, those about the layout first. */
+/** Returns the distinct warnings for cluster runs. Warnings about the topology come first. */
 export function listQuorumWarnings(runs: readonly NamedRow[]): string[] {
   const judged = runs.filter(({ row }) => row.cluster !== undefined && row.staleness !== undefined);
   const warnings = [
@@ -45,21 +50,21 @@ export function listQuorumWarnings(runs: readonly NamedRow[]): string[] {
 }
 
 function warnOfZeroDistance({ cluster, target }: Row): string | undefined {
-  // The data centres of a running cluster have distances of their own.
+  // An existing cluster has real latencies between its data centres.
   if (target !== "sim" && target !== "processes") return undefined;
   if (cluster!.centres === undefined || cluster!.wanMs !== undefined) return undefined;
   const fix =
     target === "sim"
       ? "Set the one-way latency with --wan, such as --wan 40ms (cluster.wan in an experiment)."
-      : "Only virtual time can delay messages: use --target sim with --wan.";
-  return `The data centres are 0 ms apart, so latency and staleness are too low. ${fix}`;
+      : "Only the simulator can delay messages: use --target sim with --wan.";
+  return `The data centres are 0 ms apart, so latency and staleness are underestimated. ${fix}`;
 }
 
 function warnOfMissingClients({ cluster }: Row): string | undefined {
   const empty = Object.entries(cluster!.clients ?? {}).filter(([, clients]) => clients === 0);
   if (empty.length === 0) return undefined;
   const names = empty.map(([dc]) => dc).join(", ");
-  return `No client is in ${names}, so reads there were not measured. Use more --clients.`;
+  return `There are no clients in ${names}, so reads there were not measured. Increase --clients.`;
 }
 
 function warnOfPrediction({ name, row }: NamedRow): string | undefined {
@@ -69,7 +74,7 @@ function warnOfPrediction({ name, row }: NamedRow): string | undefined {
   const predicted = formatDigits(100 * staleness.predicted!.staleFraction);
   return (
     `For ${name} the measurement is far from the prediction: ${measured} % of the reads were ` +
-    `stale, and ${predicted} % were predicted. The higher share counts.`
+    `stale, and ${predicted} % were predicted. The higher value is used.`
   );
 }
 
@@ -81,7 +86,8 @@ function warnOfShortRuns(runs: readonly NamedRow[]): string | undefined {
   const names = [...new Set(short.map(({ name }) => name))].join(", ");
   return (
     `The runs of ${names} lasted fewer than ${ROUND_TRIPS_MIN} round trips between distant ` +
-    "replicas, so their staleness is too low. Add load.thinkTime, or more workload.operations."
+    "replicas, so their staleness is underestimated. Set load.thinkTime, or increase " +
+    "workload.operations."
   );
 }
 
@@ -92,10 +98,11 @@ function describePacedRuns(runs: readonly NamedRow[]): string | undefined {
   const clients = paced.map(({ row }) => formatCount(row.staleness!.pacedRun!.clients));
   const either = (values: string[]) => [...new Set(values)].join(" or ");
   const limit = paced.some(({ row }) => isTooShort(row))
-    ? " A long run at full speed may have a higher share of stale reads."
+    ? " A long run at full speed may have a higher fraction of stale reads."
     : "";
   return (
-    `To span ${ROUND_TRIPS_MIN} round trips, staleness was also measured with ${either(clients)} ` +
-    `clients that pause ${either(pauses)} between operations. The worse result counts.${limit}`
+    `To span ${ROUND_TRIPS_MIN} round trips, staleness was also measured with ` +
+    `${either(clients)} clients that pause ${either(pauses)} between operations. The worse ` +
+    `result is used.${limit}`
   );
 }

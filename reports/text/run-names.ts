@@ -1,12 +1,12 @@
-// Names of single runs, for sentences about them.
+// Names of individual runs, for use in messages.
 
 import { levelWords, subjectsOf } from "../analysis/groups.ts";
 import type { Result, Row } from "../model/result.ts";
 import { isOfOthers, shortStoreNames } from "./store-names.ts";
 
 /**
- * A name for each run that no other run of the result has: engine, benchmark and number and, where
- * these are equal, the settings of the experiment in which they differ.
+ * Returns a function that gives each run of the result a unique name: its engine, benchmark and run
+ * number, plus the experiment settings that distinguish runs for which these are equal.
  */
 export function runNames(result: Result): (row: Row) => string {
   const subjects = shortStoreNames(subjectsOf([result], [""]));

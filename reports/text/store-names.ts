@@ -1,19 +1,19 @@
-// Names stores as people tell them apart, for the page and the terminal.
+// Shortens store names to the parts that distinguish them, for the report page and the terminal.
 //
-//  1. What all clusters of a report have in common is in no name: `memory x3 n3 r1 w2 lww` is
-//     `r1 w2` where all the others have three nodes too.
-//  2. Beside other stores on the same machine it is `cluster r1 w2`, or `cluster of memory` if it
-//     is the only one.
-//  3. An engine with several settings is named by those that differ: `lsm tiered` and
-//     `lsm leveled`, or `lsm memtableBytes=65536` if a value says nothing alone.
+//  1. Tokens that all clusters of a report share are omitted: `memory x3 n3 r1 w2 lww` becomes `r1
+//     w2` if the clusters differ only in R and W.
+//  2. In a report that also has other kinds of store on the same machine, the name is `cluster r1
+//     w2`, or `cluster of memory` if there is only one cluster.
+//  3. Variants of an engine are named by the settings that differ: `lsm tiered` and `lsm leveled`,
+//     or `lsm memtableBytes=65536` if the value alone would be unclear.
 
 import type { Subject } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
 
-/** Settings of two words count as one. */
+/** Splits a name into tokens. The two-word settings `repair X` and `fan-out X` stay one token. */
 const BETWEEN_WORDS = /(?<!\b(?:repair|fan-out)) /;
 
-/** A level of reads or writes alone, as in `rLOCAL_ONE`. */
+/** A consistency level that applies only to reads or only to writes, as in `rLOCAL_ONE`. */
 const OWN_LEVEL = /^([rw])([A-Z_]+)$/;
 const SIDES: Readonly<Record<string, string>> = { r: "reads", w: "writes" };
 
@@ -23,7 +23,7 @@ export function shortStoreNames(all: readonly Subject[]): Subject[] {
   const [ours, theirs] = [sharedWords(subjects, false), sharedWords(subjects, true)];
   return subjects.map((subject) => {
     const isOthers = isOfOthers(rowOf(subject));
-    // Without its first word nobody knows another database beside ours.
+    // An external database keeps its full name if the report also has a ringbench cluster.
     if (!isCluster(subject) || (isOthers && ours !== undefined)) return subject;
     const shared = isOthers ? theirs : ours;
     const words = subject.store.split(BETWEEN_WORDS);
@@ -38,7 +38,7 @@ export function shortStoreNames(all: readonly Subject[]): Subject[] {
   });
 }
 
-/** What all variants of an engine have in common is in no name. */
+/** Omits from the names the settings that all variants of an engine share. */
 function shortVariantNames(subjects: readonly Subject[]): Subject[] {
   const engines = subjects.filter((subject) => !isCluster(subject));
   const byEngine = Map.groupBy(engines, engineOf);
@@ -60,7 +60,7 @@ function shortVariantNames(subjects: readonly Subject[]): Subject[] {
   });
 }
 
-/** The engine, then its settings: `lsm compaction=tiered memtableBytes=65536`. */
+/** Splits a name into the engine and its settings: `lsm compaction=tiered memtableBytes=65536`. */
 const BETWEEN_SETTINGS = / (?=\w+=)/;
 
 function engineOf({ engine }: Subject): string {
@@ -72,13 +72,18 @@ function settingsOf({ engine }: Subject): Readonly<Record<string, string>> {
   return Object.fromEntries(words.map((word) => /^(\w+)=(.*)$/s.exec(word)!.slice(1)));
 }
 
-/** What the short names of our clusters leave out, if they do; empty otherwise. */
+/**
+ * Returns the tokens omitted from the short names of ringbench clusters, or "" if there are none.
+ */
 export function leftOutWords(subjects: readonly Subject[]): string {
   const isShort = subjects.some((each) => isCluster(each) && !each.name.startsWith(each.store));
   return isShort ? [...(sharedWords(subjects, false) ?? [])].map(wordText).join(" ") : "";
 }
 
-/** Other databases have levels of their own, and not our policies. */
+/**
+ * Returns whether the row measured an external database. Such a row has the database's own
+ * consistency levels instead of ringbench's quorum settings.
+ */
 export function isOfOthers({ cluster }: Row): boolean {
   return cluster?.reads !== undefined;
 }
@@ -91,7 +96,10 @@ function isCluster({ rows }: Subject): boolean {
   return [...rows].every((row) => row.cluster !== undefined && row.target !== undefined);
 }
 
-/** The words that all clusters have, of ours or of others; undefined if there are none. */
+/**
+ * Returns the name tokens shared by all external databases, or by all ringbench clusters. Returns
+ * undefined if the report has no store of that kind.
+ */
 function sharedWords(subjects: readonly Subject[], ofOthers: boolean): Set<string> | undefined {
   const same = subjects.filter((each) => isCluster(each) && isOfOthers(rowOf(each)) === ofOthers);
   const [first, ...others] = new Set(same.map(({ store }) => store));

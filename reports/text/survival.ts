@@ -1,11 +1,13 @@
-// The answer of runs in which servers were hurt: who kept what it had acknowledged.
+// Summarises runs with injected faults: which stores kept the writes that they had acknowledged.
 
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { findMetric } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { formatCount, formatDigits } from "./format.ts";
 
-/** One or more sentences; undefined unless all runs had faults, and reads that were judged. */
+/**
+ * Returns one or more sentences, or undefined unless every run had faults and checked its reads.
+ */
 export function survivalText({ groups }: ComparisonSet): string | undefined {
   const isJudged = groups.every(({ rows }) => {
     return rows.every(({ faults, staleness }) => (faults?.length ?? 0) > 0 && staleness);
@@ -13,7 +15,7 @@ export function survivalText({ groups }: ComparisonSet): string | undefined {
   if (!isJudged || groups.length === 0) return undefined;
   const all = groups.map(survivalOf);
   const hurt = all.filter((each) => each.gone + each.goneEarlier + each.staleReads > 0);
-  // A loss is certain once it was seen, but only usable runs can show that there was none.
+  // An observed loss is certain, but only usable runs can show that nothing was lost.
   const unknown = all.filter((each) => !hurt.includes(each) && each.problem !== undefined);
   const sound = all.filter((each) => !hurt.includes(each) && !unknown.includes(each));
   const lost = (each: Survival) => each.gone + each.goneEarlier;
@@ -22,21 +24,21 @@ export function survivalText({ groups }: ComparisonSet): string | undefined {
   return [
     ...(kept === "" ? [] : [`No acknowledged write was lost, and no read was stale: ${kept}.`]),
     ...hurt.map((each) => `${each.name}: ${damageOf(each)}${failuresOf(each)}.`),
-    ...unknown.map(({ name, problem }) => `${name}: no loss was seen, but ${problem}.`),
+    ...unknown.map(({ name, problem }) => `${name}: no loss was observed, but ${problem}.`),
   ].join(" ");
 }
 
 interface Survival {
   readonly name: string;
   readonly writes: number;
-  /** Those of them that the store has lost. */
+  /** Number of the acknowledged `writes` that the store lost. */
   readonly gone: number;
-  /** Writes from before the measurement, which are not among `writes`, that it has lost. */
+  /** Number of lost writes from before the measurement, which `writes` does not include. */
   readonly goneEarlier: number;
   readonly reads: number;
   readonly staleReads: number;
   readonly failed: number;
-  /** Why its runs cannot show that nothing was lost. */
+  /** The reason why the store's runs cannot show that nothing was lost. */
   readonly problem: string | undefined;
 }
 
@@ -70,7 +72,7 @@ function damageOf(survival: Survival): string {
   ].join(", ");
 }
 
-/** 0 when no read was judged, as while a store was away. */
+/** Returns 0 if no read was checked, for example because the store was unavailable. */
 function staleShare({ staleReads, reads }: Survival): number {
   return reads === 0 ? 0 : staleReads / reads;
 }

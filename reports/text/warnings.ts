@@ -1,4 +1,4 @@
-// Warnings about the results, in words: reasons to doubt the figures of a report.
+// The warnings of a report: reasons why its numbers may be unreliable.
 
 import { faultText, whyPartial } from "../analysis/groups.ts";
 import { isShort } from "../analysis/latencies.ts";
@@ -11,7 +11,10 @@ import { runNames } from "./run-names.ts";
 
 type RowName = ReturnType<typeof runNames>;
 
-/** Warnings of the whole report, the most severe first; each is a sentence or two of plain text. */
+/**
+ * Returns all warnings of the report, most severe first. Each is one or two sentences of plain
+ * text.
+ */
 export function reportWarnings(results: readonly Result[], labels: readonly string[]): string[] {
   const warnings = new Set<string>();
   const add = (list: readonly string[]) => {
@@ -40,14 +43,16 @@ export function reportWarnings(results: readonly Result[], labels: readonly stri
   add(clusterNotes(results));
   results.forEach((result, i) => {
     for (const { engine, reason } of result.skipped) {
-      add([`${about(i)}${engine} was left out: ${reason}`]);
+      add([`${about(i)}${engine} was skipped: ${reason}`]);
     }
     add(result.environment.warnings.map((text) => about(i) + text));
   });
   return [...warnings];
 }
 
-/** How a trace was interpreted decides what was measured, so it stands beside the tables. */
+/**
+ * Notes on how a trace was interpreted count as warnings, because they affect what was measured.
+ */
 function traceNotes({ rows }: Result): string[] {
   return rows.flatMap(({ notes }) => notes.filter((note) => note.startsWith("trace: ")));
 }
@@ -58,15 +63,15 @@ function partialWarnings(result: Result, rowName: RowName): string[] {
   const losses = partial.flatMap((row) => {
     const { lostAgents, generators = [], cores } = row;
     if (lostAgents === undefined) return [];
-    const rest = `The figures are those of ${generators.length} of ${cores} load generators.`;
+    const rest = `The values cover ${generators.length} of ${cores} load generators.`;
     return [`Partial result: ${rowName(row)}: ${whyPartial(row)}. ${rest}`];
   });
   if (rows.length === 0 && (losses.length > 0 || !result.partial)) return losses;
   const which = rows.length === 0 ? "" : ` Interrupted: ${rows.map(rowName).join(", ")}.`;
-  return [`Partial result: the run was stopped before its end.${which}`, ...losses];
+  return [`Partial result: the benchmark was stopped early.${which}`, ...losses];
 }
 
-/** One warning per reason, since a hundred runs may fail for the same one. */
+/** Returns one warning per reason, because a hundred runs may fail for the same reason. */
 function failureWarnings(result: Result, rowName: RowName): string[] {
   const byReason = new Map<string, string[]>();
   for (const row of result.rows) {
@@ -74,11 +79,11 @@ function failureWarnings(result: Result, rowName: RowName): string[] {
     byReason.set(row.failure, [...(byReason.get(row.failure) ?? []), rowName(row)]);
   }
   return [...byReason].map(
-    ([reason, names]) => `Failed, and in no comparison: ${names.join(", ")}: ${reason}`,
+    ([reason, names]) => `Failed and excluded from comparisons: ${names.join(", ")}: ${reason}`,
   );
 }
 
-/** One warning per remark, with the stores that it applies to. */
+/** Returns one warning per durability note, with the stores that it applies to. */
 function durabilityWarnings(result: Result): string[] {
   const byNote = new Map<string, Set<string>>();
   for (const { durabilityNote, engine } of result.rows) {
@@ -93,9 +98,9 @@ function invalidWarnings(result: Result, rowName: RowName): string[] {
     if (row.loop.kind !== "open" || !row.loop.invalid) return [];
     const late = row.loop.latenessNs;
     const lateness =
-      late === undefined ? "" : ` It was ${formatNanoseconds(late.p99)} late at p99.`;
+      late === undefined ? "" : ` Requests were sent ${formatNanoseconds(late.p99)} late at p99.`;
     const reason = row.loop.invalidReason ?? "the load generator was the bottleneck";
-    return [`Invalid: ${rowName(row)}: ${reason}. The figures are not the store's.${lateness}`];
+    return [`Invalid: ${rowName(row)}: ${reason}. The values do not reflect the store.${lateness}`];
   });
 }
 
@@ -107,7 +112,7 @@ function incomparableWarnings(result: Result, rowName: RowName): string[] {
   });
 }
 
-/** Says it for each generator of a run, as "2 of 2". */
+/** Warns of saturated load generators, with their number in each run, as in "2 of 2". */
 function bottleneckWarnings(result: Result, rowName: RowName): string[] {
   const each = result.rows.flatMap((row) => {
     const { generators = [] } = row;
@@ -115,17 +120,19 @@ function bottleneckWarnings(result: Result, rowName: RowName): string[] {
     return limiting === 0 ? [] : [`${rowName(row)} (${limiting} of ${generators.length})`];
   });
   if (each.length === 0) return [];
-  const why = "Load generators had no time left, so the store may do more with more cores";
+  const why = "Load generators were saturated, so the store may be faster with more cores";
   return [`${why}: ${each.join(", ")}.`];
 }
 
-/** A fault that never came leaves a run that looks as if the store had survived it. */
+/** If a fault was never injected, the run wrongly looks as if the store had survived it. */
 function lateFaultWarnings(result: Result, rowName: RowName): string[] {
   return result.rows.flatMap((row) => {
     const last = row.intervals.at(-1);
     if (last === undefined) return [];
     const late = (row.faults ?? []).filter(({ atMs }) => atMs > last.startMs + last.durationMs);
-    return late.map((fault) => `${rowName(row)} was over before ${faultText(fault)}.`);
+    return late.map(
+      (fault) => `${rowName(row)} ended before this fault was injected: ${faultText(fault)}.`,
+    );
   });
 }
 
@@ -134,14 +141,14 @@ function errorWarnings(result: Result, rowName: RowName): string[] {
   if (rows.length === 0) return [];
   const each = rows.map((row) => {
     const [first] = row.errorSamples ?? [];
-    const why = first === undefined ? "" : `, the first: ${oneLine(first)}`;
+    const why = first === undefined ? "" : `, first error: ${oneLine(first)}`;
     return `${rowName(row)} (${formatCount(row.errors)}${why})`;
   });
   const old = rows.filter(({ succeeded }) => succeeded === undefined).map(rowName);
-  const why = "their throughput and latencies include what failed";
+  const why = "their throughput and latencies include failed operations";
   return [
     `Operations failed: ${each.join(", ")}.`,
-    ...(old.length === 0 ? [] : [`Measured by an older ringbench: ${old.join(", ")}; ${why}.`]),
+    ...(old.length === 0 ? [] : [`Measured by an older release: ${old.join(", ")}; ${why}.`]),
   ];
 }
 
@@ -151,10 +158,13 @@ function shortWarnings(result: Result): string[] {
   );
   if (rows.length === 0) return [];
   const count = `${rows.length} of ${result.rows.length} runs`;
-  return [`${count} took less than a quarter of a second: too short to be steady.`];
+  return [`${count} took less than a quarter of a second, which is too short for stable results.`];
 }
 
-/** Virtual time has no pauses, and a choice says itself what its starts cannot tell. */
+/**
+ * Returns whether a row is exempt from the warnings about short or unstable runs. Virtual time has
+ * no pauses, and `choose` reports the uncertainty of its trials itself.
+ */
 function isSafe(row: Row, { choices = {} }: Result): boolean {
   return row.target === "sim" || Object.hasOwn(choices, row.benchmark);
 }
@@ -168,10 +178,10 @@ function unsteadyWarnings(result: Result, rowName: RowName): string[] {
     .slice(0, NAMED_MAX)
     .map((row) => `${rowName(row)} (${row.unsteady!.join(", ")})`);
   const more = rows.length > NAMED_MAX ? `, and ${rows.length - NAMED_MAX} more` : "";
-  return [`Still changing when they ended: ${named.join(", ")}${more}. Longer runs may differ.`];
+  return [`Had not stabilised by the end: ${named.join(", ")}${more}. Longer runs may differ.`];
 }
 
-/** With fewer, hardly anything is merged, whatever the policy. */
+/** With fewer flushed memtables, hardly any compaction happens under any policy. */
 const MEMTABLES_MIN = 30;
 
 function policyWarnings({ rows }: Result): string[] {
@@ -187,36 +197,39 @@ function policyWarnings({ rows }: Result): string[] {
   const most = Math.max(...memtables);
   if (policies.size < 2 || most >= MEMTABLES_MIN) return [];
   return [
-    "Too little was written to compare compaction policies: they differ from about " +
-      `${MEMTABLES_MIN} memtables on, and no run wrote more than ${most}. ` +
-      "Write more, or set a smaller memtableBytes.",
+    "Too little data was written to compare compaction policies: they start to differ after " +
+      `about ${MEMTABLES_MIN} memtable flushes, and no run had more than ${most}. Write more ` +
+      "data, or set a smaller memtableBytes.",
   ];
 }
 
-/** Explains the limits of figures from clusters. */
+/** Explains the limitations of cluster measurements. */
 function clusterNotes(results: readonly Result[]): string[] {
-  // Other databases have levels of their own, and their own processes.
+  // Exclude external databases, which have their own consistency levels and processes.
   const isOurs = ({ cluster }: Row) => cluster !== undefined && cluster.reads === undefined;
   const rows = results.flatMap((result) => result.rows).filter(isOurs);
   const targets = new Set(rows.map(({ target }) => target ?? "process"));
   const notes: string[] = [];
   if (targets.has("process")) {
     notes.push(
-      "All nodes of a cluster in one process share one thread, and there is no network between " +
-        "them: R and W cost processor time alone, and not the wait for the slowest of several " +
-        "machines.",
+      "The nodes of an in-process cluster share one thread and have no network " +
+        "between them. Higher R and W therefore cost only CPU time, without the " +
+        "wait for the slowest of several machines.",
     );
   }
   if (targets.has("sim")) {
     notes.push(
-      "In virtual time the network and the disks are models: latencies follow from these, and " +
-        "say nothing of this machine.",
+      "In virtual time the network and the disks are simulated, so latencies come from those " +
+        "models and do not reflect this machine.",
     );
   }
   return notes;
 }
 
-/** A mapped log can double the rate of small writes, and depends on Node and the file system. */
+/**
+ * A memory-mapped log can double the throughput of small writes, and whether it is used depends on
+ * the Node version and the file system.
+ */
 function logMappingWarnings(results: readonly Result[]): string[] {
   const rows = results.flatMap((result) => result.rows);
   const writing = rows.filter((row) => row.logMapped !== undefined && row.stats.writes !== 0);
@@ -228,10 +241,10 @@ function logMappingWarnings(results: readonly Result[]): string[] {
   });
   if (results.length < 2 || mixed.length === 0) return [];
   const names = [...new Set(mixed.map(([row]) => row!.engine))].join(", ");
-  return [`The log of ${names} was memory-mapped in some runs only, which makes writes faster.`];
+  return [`The log of ${names} was memory-mapped in only some runs; mapping makes writes faster.`];
 }
 
-/** Conditions that differ between compared results although they should not. */
+/** Warns of conditions that should be equal in compared results but differ. */
 function differenceWarnings(results: readonly Result[]): string[] {
   const differs = (read: (result: Result) => unknown) =>
     new Set(results.map((result) => JSON.stringify(read(result)) ?? "")).size > 1;
@@ -246,13 +259,14 @@ function differenceWarnings(results: readonly Result[]): string[] {
   const hard = hardware.filter(([, read]) => differs(read)).map(([name]) => name);
   if (hard.length > 0) {
     warnings.push(
-      `The results are of different machines (${hard.join(", ")}): nothing is ranked across them.`,
+      `The results come from different machines (differences: ${hard.join(", ")}), so stores ` +
+        "are not ranked across results.",
     );
   }
   if (results.length > 1) {
     warnings.push(
-      "The results were measured one after the other, not interleaved: what changed on the " +
-        "machine in between looks like a difference of the stores.",
+      "The results were measured one after the other, not interleaved, so any change on the " +
+        "machine in between looks like a difference between the stores.",
     );
   }
   const software: [string, (result: Result) => unknown][] = [

@@ -1,11 +1,15 @@
 // Messages between the runner and a suspended worker.
 
-/** Each request with what it asks, and its answer. */
+/**
+ * Maps each kind of request to the type of its arguments (`ask`) and of its response (`answer`).
+ */
 export type RequestMap<Requests> = {
   readonly [Kind in keyof Requests]: { readonly ask: object; readonly answer: object };
 };
 
-/** A request by its kind, or the request to end the current one early. */
+/**
+ * A request of some kind with its arguments, or an interrupt that ends the current request early.
+ */
 export type Request =
   | { readonly kind: "interrupt" }
   | { readonly kind: string; readonly ask: object };

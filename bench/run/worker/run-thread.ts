@@ -1,5 +1,5 @@
-// The thread for a run in virtual time, or for one that computes. It keeps one core busy and has no
-// access to real clocks and timers.
+// The worker thread for simulated (virtual-time) and computed runs. It keeps one core busy and has
+// no access to real clocks or timers.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { executeComputed } from "../../computed/execute-computed.ts";

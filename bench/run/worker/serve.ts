@@ -1,5 +1,5 @@
-// The worker's side of a suspended process: it serves one request at a time, and does nothing
-// in between. It ends when the runner is gone.
+// The worker's side of a suspended process. It serves one request at a time, is idle in between,
+// and exits when the runner disconnects.
 
 import module from "node:module";
 import type { Answer, Request, RequestMap } from "./messages.ts";
@@ -15,7 +15,7 @@ export function readTask<Task>(): Task {
   return JSON.parse(process.argv[2]!) as Task;
 }
 
-/** @param onInterrupt asks the current request to end early */
+/** @param onInterrupt called to end the current request early */
 export function serveRequests<Requests extends RequestMap<Requests>>(
   handlers: Handlers<Requests>,
   onInterrupt: () => void = () => {},
@@ -33,15 +33,15 @@ export function serveRequests<Requests extends RequestMap<Requests>>(
       const { name, code, message, file, offset } = error as Error & Record<string, never>;
       answer = { kind: "failed", error: { name, code, message, file, offset } };
     }
-    // Node saves what it compiled when a process ends by itself. This one may be killed as soon as
-    // it has answered.
+    // Node saves its compile cache only on a normal exit, and this process may be killed as soon as
+    // it has responded.
     module.flushCompileCache?.();
     send(answer);
   });
   process.on("disconnect", () => process.exit());
 }
 
-/** Sends the runner a note while a request is in progress. */
+/** Sends a progress notification to the runner while a request is in progress. */
 export function sendNote(note: unknown): void {
   send({ kind: "note", note });
 }

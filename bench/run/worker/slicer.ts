@@ -1,11 +1,12 @@
-// Divides a measurement into slices, so that its process can stand still while others are measured.
+// Divides a measurement into time slices, so that its process can be suspended while other stores
+// are measured.
 //
-//  1. The first slice ends when the measured part begins, so that all have loaded their records
-//     before one is measured.
-//  2. The others are short, since the speed of a machine changes within a tenth of a second. One
-//     that writes is longer and ends with a sync, on its own time: the kernel would write back for
-//     a stopped process as well, at the expense of the others.
-//  3. After the last slice the store does what it has left for later.
+//  1. The first slice ends when the measured part begins, so that all stores have loaded their
+//     records before any store is measured.
+//  2. Later slices are short, because the speed of a machine varies within a tenth of a second. A
+//     slice with writes is longer and ends with a sync, which is charged to that store. Otherwise
+//     the kernel would write back the suspended process's pages at the expense of the other stores.
+//  3. After the last slice, the store finishes its deferred background work.
 
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { compactionLeftText } from "../../../reports/text/format.ts";
@@ -20,13 +21,16 @@ import { debtBytesOf } from "../until-idle.ts";
 
 const READING_NS = 2e8;
 const WRITING_NS = 2e9;
-/** A store that only reads may still write a few lines into a log of its own. */
+/** A store that only reads may still write a few lines to its own log. */
 const WRITTEN_BYTES_MIN = 4096;
 
 export class Slicer {
-  /** `lower` stops just before `time` and starts just after it; `upper` does the opposite. */
+  /**
+   * Reference clocks that bound `time`: `lower` stops just before it and starts just after it, and
+   * `upper` does the opposite.
+   */
   readonly #reference = { lower: new StoppableClock(), upper: new StoppableClock() };
-  /** The time of the measurement. */
+  /** The measurement's clock and timer, which are paused between slices. */
   readonly time = new PausableTime(systemClock, systemTimer, this.#reference);
   readonly #dir: string;
   readonly #signal: AbortSignal;
@@ -35,16 +39,18 @@ export class Slicer {
   #isAlone = true;
   #cancel = () => {};
   #onPaused = () => {};
-  /** Bytes written before the slice, and before the last call of `settle`. */
+  /** The process's written bytes at the start of the slice, and (below) after the last `settle`. */
   #sliceFromBytes: number | undefined;
   #settledBytes = writtenBytes();
   #tellDebt = (_bytes: number): void => {};
-  /** Time of the syncs between slices since the last call of `settle`. */
+  /** Time spent in the syncs between slices since the last call of `settle`. */
   #syncNs = 0;
 
   /**
-   * @param dir folder of the measured store; an aborted `signal` ends settling early.
-   * @param isSample whether the engine is not closed, so that all writes must be in its files
+   * @param dir the directory of the measured store
+   * @param signal ends the wait for background work early when it is aborted
+   * @param isSample whether the engine will be killed rather than closed, so that all writes must
+   *        be flushed to its files
    */
   constructor(dir: string, signal: AbortSignal, isSample = false) {
     this.#dir = dir;
@@ -52,7 +58,10 @@ export class Slicer {
     this.#isSample = isSample;
   }
 
-  /** Goes on with the work for a slice, or to its end if nobody waits. Undefined: not done yet. */
+  /**
+   * Lets the work run for one slice, or to completion if `isAlone`. Resolves to undefined if the
+   * work is not finished yet.
+   */
   run<T>(work: Promise<T>, isAlone: boolean): Promise<{ readonly done: T } | undefined> {
     this.#isAlone = isAlone;
     const paused = new Promise<undefined>((resolve) => {
@@ -63,7 +72,7 @@ export class Slicer {
     return Promise.race([work.then((done) => ({ done })), paused]);
   }
 
-  /** Returns `progress`, through which the slicer hears when a measured part begins. */
+  /** Wraps `progress` so that the slicer is notified when a measured part begins. */
   hearing(progress: RunProgress): RunProgress {
     const begin: RunProgress["begin"] = (label, isTimed) => {
       progress.begin(label, isTimed);
@@ -79,9 +88,9 @@ export class Slicer {
   readonly settle: Settle = async (engine, isUnsettled = false) => {
     this.#isMeasuring = false;
     this.#resume();
-    // At `memory` an engine may not have written anything yet.
+    // At durability `memory`, an engine may not have written anything yet.
     const isInMemory = this.#isSample && engine.durability === "memory";
-    // What an engine left to compact may have come back with its folder.
+    // A reused directory may have compaction debt from an earlier trial, even without new writes.
     const isWorking = isWritten(this.#settledBytes) || (debtBytesOf(engine) ?? 0) > 0;
     if (isUnsettled || !(isWorking || isInMemory)) return undefined;
     const settling = await settle({
@@ -97,7 +106,10 @@ export class Slicer {
     return { ...settling, syncNs };
   };
 
-  /** Also cancels the end of the slice, whether it is scheduled or already waiting for requests. */
+  /**
+   * Resumes the clock, and cancels the end of the slice, whether that is scheduled or already
+   * waiting for requests in flight.
+   */
   #resume(): void {
     this.#cancel();
     this.#reference.upper.start();
@@ -132,7 +144,10 @@ export class Slicer {
   }
 }
 
-/** True where the system does not tell. */
+/**
+ * Returns whether the process has written since the given count; true if the system does not report
+ * it.
+ */
 function isWritten(fromBytes: number | undefined): boolean {
   const bytes = writtenBytes();
   return bytes === undefined || bytes - (fromBytes ?? 0) >= WRITTEN_BYTES_MIN;

@@ -1,11 +1,11 @@
-// Prepares a worker process, before it imports anything else.
+// Prepares a worker process before it imports anything else.
 
 import module from "node:module";
 import { answerToOwnName } from "../../../engines/conformance/own-name.ts";
 import { disableReaper } from "../../system/reaper.ts";
 
 export function beginProcess(): void {
-  // An engine is started many times, and compiling takes most of that.
+  // An engine's process is started many times, and compilation takes most of the startup time.
   module.enableCompileCache?.();
   answerToOwnName();
   disableReaper();

@@ -1,8 +1,9 @@
 // The runner's side of a worker process that is suspended except while it serves a request.
 //
-//  I1. After its first request the process is stopped, with all threads of its engine, whenever no
-//      request is under way.
-//  I2. However the process ends, the current request and all later ones are answered.
+// Invariants:
+//  I1. After its first request, the process is stopped (SIGSTOP), including all threads of its
+//      engine, whenever no request is in progress.
+//  I2. However the process ends, the current request and all later requests are settled.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -16,7 +17,7 @@ import type { Answer, RequestMap, SerializedError } from "./messages.ts";
 
 const STDERR_LINES = 3;
 
-/** The process ended while it had work, for example because it reached the limit of its memory. */
+/** The process exited during a request, for example because it reached its memory limit. */
 class ProcessEnded extends Error {
   constructor(message: string) {
     super(message);
@@ -25,7 +26,7 @@ class ProcessEnded extends Error {
 }
 
 interface SuspendedProcessOptions {
-  /** Limits the memory; the default is no limit. */
+  /** The cgroup that limits the process's memory. Default: no limit. */
   readonly group?: MemoryGroup | undefined;
   readonly onOutput?: OnOutput | undefined;
 }
@@ -38,15 +39,16 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   #end: Error | undefined;
   #stderrTail = "";
 
-  /** @param entry module that serves the requests; it gets its task by `readTask`. */
+  /** @param entry the module that serves the requests; it gets `task` from `readTask`. */
   constructor(entry: URL, task: object, options: SuspendedProcessOptions) {
     this.#options = options;
-    // The worker gets none of this process's flags; NODE_OPTIONS is the way to pass it some.
+    // The worker inherits none of this process's Node flags; use NODE_OPTIONS to pass it flags.
     const command = [process.execPath, fileURLToPath(entry), JSON.stringify(task)];
     const [program, ...args] = options.group?.enter(command) ?? command;
     const child = spawn(program!, args, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-      // A group of its own, so that Ctrl-C reaches the runner alone, which then ends this process.
+      // Use a separate process group, so that Ctrl-C reaches only the runner, which then stops the
+      // worker.
       detached: true,
       serialization: "advanced",
       env: childEnvironment(),
@@ -71,8 +73,8 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   }
 
   /**
-   * Lets the process run until it has answered. Rejects with the EngineError of the engine, or with
-   * ProcessEnded.
+   * Sends a request and resumes the process until it has responded. Rejects with the engine's
+   * EngineError, or with ProcessEnded.
    */
   async ask<Kind extends keyof Requests & string>(
     kind: Kind,
@@ -89,7 +91,8 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
           else reject(restoreError(answer.error));
         };
         this.#child.send({ kind, ask }, (error) => {
-          // A process that has ended says why when it closes.
+          // The send failed, so the process is gone or unusable. Its `close` event reports the
+          // reason.
           if (error !== null) this.#child.kill();
         });
       });
@@ -99,14 +102,14 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
     }
   }
 
-  /** Asks the current request to end early. */
+  /** Signals the worker to end the current request early. */
   interrupt(): void {
     if (this.#end === undefined) this.#child.send({ kind: "interrupt" }, () => {});
   }
 
-  /** Ends the process as a crash would. Resolves when it is gone. */
+  /** Kills the process as a crash would. Resolves when it has exited. */
   kill(): Promise<void> {
-    if (this.#end === undefined) this.#finish("it was ended");
+    if (this.#end === undefined) this.#finish("the worker process was killed");
     this.#child.kill("SIGKILL");
     return this.#gone;
   }
@@ -115,7 +118,9 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
     if (this.#end !== undefined) return;
     const overLimit = how === "SIGKILL" ? this.#options.group?.whyKilled() : undefined;
     const lines = this.#stderrTail.trim().split("\n").slice(-STDERR_LINES).join("; ");
-    this.#finish(overLimit ?? `its process ended: ${how}${lines === "" ? "" : `; ${lines}`}`);
+    this.#finish(
+      overLimit ?? `the worker process exited: ${how}${lines === "" ? "" : `; ${lines}`}`,
+    );
   }
 
   #finish(message: string): void {
@@ -126,7 +131,7 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   }
 }
 
-/** Recreates the error, since a message between processes has no classes. */
+/** Recreates the error, because classes are lost in messages between processes. */
 function restoreError({ code, message, file, offset }: SerializedError): Error {
   if (code?.startsWith("ENGINE_")) {
     const place = {

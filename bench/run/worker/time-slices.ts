@@ -1,14 +1,14 @@
-// Several measurements take turns on one machine: one at a time, each as often as the others, in an
-// order that changes from round to round.
+// Shares one machine between several measurements in time slices: one measurement runs at a time,
+// each gets the same number of slices, and the order changes from round to round.
 
 import type { Random } from "../../../workloads/random.ts";
 import { systemTimer } from "../../measure/timer.ts";
 
 interface Taker {
   turns: number;
-  /** Whether others ever waited while it had work. */
+  /** Whether another participant was ever active at the same time. */
   isShared: boolean;
-  /** Begins its next turn; undefined while it has one. */
+  /** Starts the participant's next slice; undefined while the participant is running. */
   begin: (() => void) | undefined;
 }
 
@@ -22,10 +22,12 @@ export class Turns {
   }
 
   /**
-   * Runs `work` in as many turns as it needs, until it returns something else than undefined.
-   * `isAlone` tells it that nobody else ever had work at the same time, so that it may end its work
-   * in this turn. Whoever is left over goes on in turns: a slice of writes ends with a sync, which
-   * decides how many bytes reach the device, and that must be the same for all.
+   * Calls `work` once per time slice until it returns a value other than undefined.
+   *
+   * `isAlone` is true if no other participant was ever active at the same time, so that the work
+   * may run to completion in this slice. The last of several participants still runs in slices: a
+   * slice with writes ends with a sync, which affects how many bytes reach the device, and that
+   * must be the same for all stores.
    */
   async take<T>(work: (isAlone: boolean) => Promise<T | undefined>): Promise<T> {
     const taker: Taker = { turns: 0, isShared: false, begin: undefined };
@@ -36,7 +38,8 @@ export class Turns {
       while (result === undefined) {
         await new Promise<void>((begin) => {
           taker.begin = begin;
-          // Those that begin at the same time must be known before one is chosen.
+          // Wait one event-loop tick, so that participants that start together are all registered
+          // before one is chosen.
           systemTimer.nextTurn(() => this.#next());
         });
         result = await work(!taker.isShared).finally(() => {
@@ -51,7 +54,7 @@ export class Turns {
     }
   }
 
-  /** Gives the turn to one of those that had the fewest. */
+  /** Gives the next slice to a random participant among those that have had the fewest. */
   #next(): void {
     if (this.#isTaken) return;
     const waiting = [...this.#takers].filter(({ begin }) => begin !== undefined);

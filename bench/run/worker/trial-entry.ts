@@ -1,4 +1,4 @@
-// The entry of the processes in which starts are executed.
+// The entry point of the worker processes that execute trials.
 
 import { beginProcess } from "./suspended-entry.ts";
 

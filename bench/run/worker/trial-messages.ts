@@ -1,4 +1,4 @@
-// What is said between the runner and the process or thread that executes a start.
+// Messages between the runner and the process or thread that executes a trial.
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -7,7 +7,7 @@ import type { LiveState } from "../../measure/watch.ts";
 import type { PlannedStart } from "../../plan/planned-run.ts";
 import type { RunObserver, StoreAccount } from "../execute-run.ts";
 
-/** What the process is started with. */
+/** The task that the worker process is started with. */
 export interface ServedStart {
   readonly start: PlannedStart;
   readonly dataParent: string;
@@ -16,14 +16,19 @@ export interface ServedStart {
 export interface StartRequests {
   /** Executes the next run, or a slice of it. */
   readonly next: {
-    /** Whether nobody waits, so that the run may end in this slice. */
+    /**
+     * The arguments. If `isAlone`, no other trial is waiting, so the run may finish in this slice.
+     */
     readonly ask: { readonly isAlone: boolean };
-    /** Without `done`, the run goes on in the next slice; without a row, the start is over. */
+    /**
+     * The response. Without `done`, the run continues in the next slice. With `done` but without a
+     * row, the trial has finished.
+     */
     readonly answer: { readonly done?: { readonly row?: Row } };
   };
 }
 
-/** A call of the observer. */
+/** A call of a `RunObserver` method, as a message. */
 export type RunNote =
   | { readonly kind: "begin"; readonly label: string; readonly timed: boolean }
   | { readonly kind: "update"; readonly progress: Progress }
@@ -33,7 +38,10 @@ export type RunNote =
   | { readonly kind: "state"; readonly state: LiveState }
   | { readonly kind: "history"; readonly events: readonly HistoryEvent[] };
 
-/** @param keepsHistory whether the observer wants the requests to clusters and their answers. */
+/**
+ * Creates an observer that forwards each call as a message.
+ * @param keepsHistory whether to forward the history of cluster requests and responses too.
+ */
 export function tellingObserver(
   tell: (note: RunNote) => void,
   keepsHistory = false,
@@ -51,6 +59,7 @@ export function tellingObserver(
   };
 }
 
+/** Delivers a forwarded message to the real observer. */
 export function passOn(note: RunNote, { progress, onState, onKept, onHistory }: RunObserver): void {
   if (note.kind === "begin") progress.begin(note.label, note.timed);
   else if (note.kind === "update") progress.update(note.progress);

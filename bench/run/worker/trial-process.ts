@@ -1,5 +1,6 @@
-// Executes a trial in a process of its own, which inherits no compiled code, memory or garbage of
-// those before it. It alternates with concurrent trials in time slices, and is suspended between.
+// Executes a trial in its own process, which inherits no compiled code, memory or garbage from
+// earlier trials. The process alternates with concurrent trials in time slices, and is suspended in
+// between.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
@@ -15,19 +16,21 @@ import { passOn, type RunNote, type ServedStart, type StartRequests } from "./tr
 interface ApartOptions {
   readonly turns: Turns;
   readonly dataParent: string;
-  /** Limits the memory, also in later starts of the store. Default: one of the start's own. */
+  /**
+   * The cgroup that limits memory across all trials of the store. Default: a cgroup for this trial.
+   */
   readonly group?: MemoryGroup | undefined;
-  /** After this time the process is killed, and the start fails. The default is no limit. */
+  /** After this time the process is killed and the trial fails. Default: no limit. */
   readonly limitMs?: number;
 }
 
-/** Limits the memory of a store in all its starts; undefined for no limit. */
+/** Creates the cgroup that limits a store's memory in all its trials; undefined for no limit. */
 export function groupFor(
   memoryBytes: number | undefined,
   kept: KeptFolder | undefined,
 ): MemoryGroup | undefined {
   if (memoryBytes === undefined) return undefined;
-  // Pages of its files that an earlier command has left in memory would not count.
+  // Evict the store's files: pages cached by an earlier command would not count towards the limit.
   if (kept?.changes !== undefined) makeCold(kept.dir);
   return new MemoryGroup(memoryBytes);
 }
@@ -35,8 +38,9 @@ export function groupFor(
 const CHILD = new URL("./trial-entry.ts", import.meta.url);
 
 /**
- * Works as `executeStart`, for a single engine. An interrupt ends the process of a sample at once,
- * and without it the last run does, before the engine is closed.
+ * Like `executeStart`, but runs a single engine in a child process. The process of a sample trial
+ * (`isSample`) is killed without closing the engine: immediately on an interrupt, and otherwise
+ * after the last run.
  */
 export async function* executeApart(
   start: PlannedStart,
@@ -46,7 +50,7 @@ export async function* executeApart(
   const { signal, onOutput } = observer;
   const { memoryBytes } = start.runs[0]!;
   const own = given === undefined ? groupFor(memoryBytes, start.kept) : undefined;
-  // Removed here, however the process ends.
+  // The runner owns the directory, so that it is removed however the child process ends.
   const dataDir = new DataDir(dataParent);
   const task: ServedStart = { start, dataParent: dataDir.path };
   const worker = new SuspendedProcess<StartRequests>(CHILD, task, {
@@ -58,8 +62,9 @@ export async function* executeApart(
   signal.addEventListener("abort", interrupt);
   const cancel =
     limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void worker.kill());
-  // Several generators cannot be paused together, and one of them is compared with several. Nor can
-  // the server of a database. Runs that wait for compactions are no matter of speed.
+  // These runs are not sliced: several load generators cannot be paused together (and a run with
+  // one generator is compared with those), a database server cannot be paused, and runs that wait
+  // for compactions do not measure speed.
   const isWhole = start.runs.some(({ cores, store, waitForCompactions }) => {
     return cores !== undefined || store !== undefined || waitForCompactions === true;
   });

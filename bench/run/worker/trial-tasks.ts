@@ -1,4 +1,5 @@
-// Executes a trial on an engine in a process of its own, a run or a slice of it for each request.
+// The worker process that executes a trial on an engine. Each request executes one run, or one time
+// slice of a run.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { executeStart } from "../execute-run.ts";
@@ -16,7 +17,7 @@ const observer = {
   ...heard,
   signal,
   progress: slicer.hearing(heard.progress),
-  // Nobody here knows what a server has left to do.
+  // A database server's background work cannot be observed from here, so do not wait for it.
   ...(start.runs[0]!.store === undefined && { settle }),
 };
 const rows = executeStart(start, observer, { clock: time, timer: time, dataParent });

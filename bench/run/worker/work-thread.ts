@@ -1,10 +1,12 @@
-// Runs long work on another thread, so that the caller can react to the user.
+// Runs long tasks on a worker thread, so that the calling thread stays responsive.
 //
 // The caller creates a `WorkThread` from a file that calls `serveTasks`. The thread processes one
-// task at a time, and answers with any number of notes, followed by a result or a failure.
+// task at a time, and responds with any number of notes (progress messages), followed by a result
+// or a failure.
 //
-//  I1. The caller's thread is never blocked by the work, and handles signals at once.
-//  I2. However the thread ends, the current task and all later ones are answered.
+// Invariants:
+//  I1. The caller's thread is never blocked by the work, and handles signals immediately.
+//  I2. However the thread ends, the current task and all later tasks are settled.
 //  I3. A thread in `idle` is running, has no task, and does not keep the process alive.
 
 import assert from "node:assert";
@@ -27,8 +29,8 @@ type Answer<Note, Result> =
 const STREAMS = ["stdout", "stderr"] as const;
 
 /**
- * Threads whose task is done. They wait for the next command or run of this process:
- * loading the code again takes longer than many tasks, and a warm thread computes faster.
+ * The pool of idle threads, kept for the next command or run of this process. Loading the code
+ * again takes longer than many tasks do, and a thread with warm JIT code is faster.
  */
 const idle = new Set<WorkThread<unknown, unknown, unknown>>();
 
@@ -40,9 +42,10 @@ export class WorkThread<Task, Note, Result> {
   #end: Failure | undefined;
 
   /**
-   * Returns an idle thread of the file, or starts one.
+   * Returns an idle thread that runs the file, or starts a new thread.
    *
-   * @param outOfMemory advice for the user when the work does not fit in memory; one for each file.
+   * @param outOfMemory advice for the user if the work runs out of memory; must be the same in all
+   *        calls for a file.
    */
   static take<Task, Note, Result>(file: URL, outOfMemory?: string): WorkThread<Task, Note, Result> {
     for (const thread of idle) {
@@ -61,7 +64,8 @@ export class WorkThread<Task, Note, Result> {
       env: workerEnvironment(),
     });
     for (const stream of STREAMS) {
-      // With the options `stdout` and `stderr`, an idle thread would keep the process alive.
+      // Unpipe the streams instead of using the Worker options `stdout` and `stderr`, with which an
+      // idle thread would keep the process alive.
       const output = this.#worker[stream].unpipe().setEncoding("utf8");
       output.on("data", (text: string) => this.#onOutput?.(stream, text)).resume();
     }
@@ -70,14 +74,14 @@ export class WorkThread<Task, Note, Result> {
       const isTooBig = error.code === "ERR_WORKER_OUT_OF_MEMORY";
       this.#fail((isTooBig ? outOfMemory : undefined) ?? error.message);
     });
-    this.#worker.on("exit", () => this.#fail("the thread of the work ended"));
+    this.#worker.on("exit", () => this.#fail("the worker thread exited"));
   }
 
   /**
-   * Rejects with ToldFailure. The previous task must have been answered.
+   * Runs a task. Rejects with ToldFailure. The previous task must have finished.
    *
-   * @param signal asks the work to end early with a partial result.
-   * @param onOutput receives what the thread prints; without it, that is dropped.
+   * @param signal ends the work early with a partial result.
+   * @param onOutput receives the thread's output; without it, the output is dropped.
    */
   run(
     task: Task,
@@ -101,14 +105,14 @@ export class WorkThread<Task, Note, Result> {
     return answered.finally(() => signal?.removeEventListener("abort", interrupt));
   }
 
-  /** Gives the thread back for later tasks. The last one must have been answered. */
+  /** Returns the thread to the pool. Its last task must have finished. */
   release(): void {
     if (this.#end !== undefined) return;
     this.#worker.unref();
     idle.add(this as WorkThread<unknown, unknown, unknown>);
   }
 
-  /** Terminates the thread; an unfinished task is answered with a failure. */
+  /** Terminates the thread. An unfinished task is rejected. */
   async close(): Promise<void> {
     await this.#worker.terminate();
   }
@@ -130,12 +134,12 @@ interface Asker<Note> {
   tell(note: Note): void;
 }
 
-/** Called once by the file of a thread; `work` processes each task. */
+/** Called once by a thread's entry file; `work` processes each task. */
 export function serveTasks<Task, Note, Result>(
   work: (task: Task, asker: Asker<Note>) => Result | Promise<Result>,
 ): void {
   const port = parentPort;
-  assert(port !== null, "this file is the entry of a worker thread");
+  assert(port !== null, "serveTasks must be called from a worker thread");
   const answer = (it: Answer<Note, Result>): void => port.postMessage(it);
   const tell = (note: Note): void => answer({ kind: "note", note });
   let stop = new AbortController();
@@ -156,7 +160,10 @@ export function serveTasks<Task, Note, Result>(
   });
 }
 
-/** Resolves when the caller has the thread's output, which travels apart from the answers. */
+/**
+ * Resolves when the caller has received the thread's output, which is sent separately from the
+ * responses.
+ */
 async function flushOutput(): Promise<void> {
   for (const stream of STREAMS) {
     if (process[stream].writableLength === 0) continue;
