@@ -1,15 +1,18 @@
-// The lives of a store before its case is judged. Some of them pass in the process that judges,
-// on a disk in memory; the rest in a process of its own (engine-process.ts).
+// The open-write-close cycles that build a store before a fault case is checked. They run either in
+// the checking process, on an in-memory disk, or in a separate process (engine-process.ts).
 
 import type { Engine } from "../../engines/engine.ts";
 import { judgePossible, type Verdict } from "./reading.ts";
 import { Stage, type StageOptions } from "./stage.ts";
 import { applyWrite, changesOf, KEY_NAMES } from "./writes.ts";
 
-/** Writes of each life; the last one ends in a kill, or in a clean close. */
+/** Number of writes in each cycle. The last cycle ends with a kill or a clean close. */
 export const LIVES = [50, 30, 40];
 export const WRITES = LIVES.reduce((sum, writes) => sum + writes, 0);
-/** Below `group` only what was flushed is sure to survive a loss of power. */
+/**
+ * Writes between two flushes. At durability levels below `group`, only flushed writes are
+ * guaranteed to survive a power loss.
+ */
 export const FLUSH_EVERY = 13;
 
 interface LifeEvents {
@@ -20,7 +23,10 @@ interface LifeEvents {
   readonly onEnd?: () => void;
 }
 
-/** The lives of a store: writes, a compaction where the engine has one, and a close. */
+/**
+ * Runs all cycles. Each opens the store, writes, compacts halfway through if the engine supports
+ * compaction, and closes the store.
+ */
 export async function live(stage: Stage, events: LifeEvents): Promise<void> {
   let n = 0;
   for (const [life, writes] of LIVES.entries()) {
@@ -38,10 +44,16 @@ export async function live(stage: Stage, events: LifeEvents): Promise<void> {
   }
 }
 
-/** A write is acknowledged, or also sure to survive a loss of power. */
+/**
+ * The progress of a write: "acknowledged" when the engine has confirmed it, and "sure" once it is
+ * also durable, that is, guaranteed to survive a power loss.
+ */
 export type Mark = "acknowledged" | "sure";
 
-/** Lives all lives on files that others look at, and tells them of each write. */
+/**
+ * Runs all cycles on real files, for recording with strace. Calls `onMark` whenever a write is
+ * acknowledged or becomes durable.
+ */
 export async function liveWatched(
   options: StageOptions,
   onMark: (mark: Mark, write: number) => void,
@@ -61,19 +73,22 @@ export async function liveWatched(
   });
 }
 
-/** The values that a store may and must have after a life in which some writes may have failed. */
+/** The result of a cycle in which some writes may have failed. */
 export interface Need {
-  /** For each key the writes that its value may be from, the last acknowledged first. */
+  /**
+   * For each key, the numbers of the writes whose value it may hold (0 means no value). The last
+   * acknowledged write comes first, followed by later writes that failed.
+   */
   readonly possible: readonly (readonly number[])[];
   /** The verdict on the reads before the close. */
   readonly open: Verdict;
-  /** Whether the close has succeeded. */
+  /** Whether closing the store succeeded. */
   readonly isClosed: boolean;
 }
 
 /**
- * Writes on while some writes fail, reads everything, and closes.
- * @param hurt is called before the first write, and after each
+ * Applies all writes, continuing after failures, then checks every key and closes the store.
+ * @param injectFault called with 0 before the first write, and with its number after each write
  */
 export async function writeInNeed(
   engine: Engine,

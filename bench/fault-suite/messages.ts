@@ -1,4 +1,4 @@
-// What the suite and its processes tell each other.
+// Messages between the fault suite and its engine processes.
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
 import type { Need } from "./lives.ts";
@@ -6,33 +6,38 @@ import type { Outcome } from "./reading.ts";
 
 export interface EngineTask {
   /**
-   * - `try`: answers questions about cases.
-   * - `write`: writes until it is killed.
-   * - `live`: lives all lives of a store.
-   * - `recover`: opens and closes what is there.
-   * - `write in need`: writes on while some writes fail.
+   * - `try`: runs or checks one case per request.
+   * - `write`: writes until the process is killed.
+   * - `live`: runs all open-write-close cycles of a store.
+   * - `recover`: opens and closes the existing store.
+   * - `write in need`: keeps writing while injected I/O errors make some writes fail.
    */
   readonly task: "try" | "write" | "live" | "recover" | "write in need";
-  /** The engine as it was asked for. */
+  /** The engine's name or module path, as the user specified it. */
   readonly specifier: string;
   readonly durability: Durability;
   readonly settings: EngineOptions["settings"];
   readonly seed: number;
-  /** An existing folder, whose `store` is that of the engine. */
+  /** An existing directory. The engine keeps its files in the subdirectory `store`. */
   readonly dir: string;
 }
 
 /**
- * Lines that say who works from now on. An engine at work repeats its own, so that it does not seem
- * to hang; with ` by PID` behind it when it works in a process that strace watches.
+ * Status lines that report whether suite code or engine code runs from now on. A busy engine
+ * process repeats its line as a heartbeat, so that it is not treated as hung. A process that runs
+ * under strace appends ` by PID`.
  */
 export const SUITE_WORKS = "suite works";
 export const ENGINE_WORKS = "engine works";
 
-/** The line of a process that has opened its store. */
+/** The line that a process prints once it has opened its store. */
 export const OPENED = "opened";
 
-/** The store in `dir`, and what is known of it. */
+/**
+ * A store that a separate writer process left in `dir`. `what` describes the fault. After a kill,
+ * `acknowledged` is the number of the last acknowledged write; after injected I/O errors, the other
+ * variant lists the values that each key may hold.
+ */
 export type LeftStore = { readonly dir: string; readonly what: string } & (
   | { readonly acknowledged: number }
   | { readonly need: Need }
@@ -42,25 +47,34 @@ export type EngineQuestion = { readonly fault: string; readonly n: number } | Le
 
 export interface CaseAnswer {
   readonly outcome: Outcome;
-  /** The damage, and what was seen. */
+  /** Describes the injected fault and what was observed. */
   readonly what: string;
-  /** Whether a value was seen that nobody wrote. */
+  /** Whether a read returned a value that was never written. */
   readonly isInvented?: boolean;
 }
 
-/** Null where there is no such case; the reason where there is none of the whole fault. */
+/**
+ * The response to a request: null if the case does not exist, or `NotTried` if no case of this
+ * fault can run.
+ */
 export type EngineAnswer = CaseAnswer | NotTried | null;
 
 export interface NotTried {
   readonly notTried: string;
 }
 
-/** How many cases a fault has; why there are none, if the engine cannot have it. */
+/**
+ * The number of cases that a fault has. If the fault cannot be injected into this engine,
+ * `notTried` holds the reason.
+ */
 export interface FaultScope {
   readonly possible: number;
   readonly notTried?: string;
-  /** How it is done, where that is not the same for all engines. */
+  /** How the fault is injected, if that differs between engines. */
   readonly how?: string;
-  /** Whether a process of its own writes the store (outside.ts), which is then judged here. */
+  /**
+   * Whether a separate process writes the store (outside.ts), so that the engine process only
+   * checks the result.
+   */
   readonly isOutside?: boolean;
 }

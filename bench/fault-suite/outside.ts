@@ -1,5 +1,6 @@
-// Cases whose store is written by a process of its own. It is killed at some moment, or some of its
-// system calls fail; then the process of the cases opens what it has left.
+// Fault cases whose store is written by a separate process. That writer is killed at a random
+// moment, or some of its system calls are made to fail. The engine process then opens and checks
+// the store that the writer left behind.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -39,20 +40,20 @@ export class OutsideCases {
   readonly #limits: Limits;
   #calls: readonly Call[] | undefined;
 
-  /** @param task has a folder, below which those of the cases are made */
+  /** @param task the directories of the cases are created below `task.dir` */
   constructor(task: Omit<EngineTask, "task">, tempDir: string, limits: Limits) {
     this.#task = task;
     this.#tempDir = tempDir;
     this.#limits = limits;
   }
 
-  /** Undefined where there is no such case. */
+  /** Runs the writer for case `n` of a fault. Resolves to undefined if the case does not exist. */
   play(fault: FaultName, n: number): Promise<LeftStore | NotTried | undefined> {
     const random = new Random(this.#task.seed).split(`${fault} ${n}`);
     return fault === "kill -9" ? this.#killWriter(random) : this.#letFail(fault, random);
   }
 
-  /** Lets a process write, and kills it at some moment. */
+  /** Starts a writer process, and kills it after a random number of writes. */
   async #killWriter(random: Random): Promise<LeftStore> {
     this.#emptyFolder();
     const writer = this.#start("write");
@@ -63,19 +64,22 @@ export class OutsideCases {
       await writer.kill();
     }
     const acknowledged = Number(writer.answers.at(-1) ?? 0);
-    return { dir: this.#store, what: `killed, after write ${acknowledged}`, acknowledged };
+    return { dir: this.#store, what: `killed after write ${acknowledged}`, acknowledged };
   }
 
-  /** The disk is full for a while, or a few calls of one kind fail. */
+  /** Simulates a disk that is temporarily full, or makes a few system calls of one kind fail. */
   async #letFail(fault: FaultName, random: Random): Promise<LeftStore | NotTried | undefined> {
     const all = await this.#callsInNeed();
     const isFull = fault === "full disk";
     const kinds = (isFull ? GROWING : FAILING).filter((kind) => callsOf(kind, all).length > 0);
     const kind = kinds[random.nextBelow(kinds.length)];
     if (kind === undefined)
-      return { notTried: "the engine writes its files in no way that can fail" };
+      return {
+        notTried: "the engine makes no system calls on its files that this fault can affect",
+      };
     const its = callsOf(kind, all);
-    // A fault shows nothing where a later write replaces what it has hit, so most come late.
+    // A fault leaves no trace if a later write overwrites the affected data, so three cases in four
+    // start in the last third of the calls.
     const from = random.nextBelow(4) === 0 ? 0 : Math.floor((its.length * 2) / 3);
     const { nth: first } = its[from + random.nextBelow(its.length - from)]!;
     const end = first + random.nextBelow(isFull ? its.length : FAILURES_MAX);
@@ -88,14 +92,15 @@ export class OutsideCases {
     const ended = await untilEnd(writer);
     const what = `${error} for ${kind} calls ${first} to ${end}`;
     const [opened, need] = writer.answers;
-    if (!writer.isAtWork) throw new Error(`nothing was tried: ${ended.message}`);
-    // A thread that met the fault early: the store could not be opened, and nobody has written.
+    if (!writer.isAtWork)
+      throw new Error(`the writer process ended before the test began: ${ended.message}`);
+    // A thread hit the fault early, so the store could not be opened and nothing was written.
     if (opened === undefined) return undefined;
     if (need === undefined) throw new ConformanceFailure(`${what}: ${ended.message}`);
     return { dir: this.#store, what, need: JSON.parse(need) as Need };
   }
 
-  /** The calls of a process without any fault, in their order. */
+  /** Records the system calls of a fault-free run, in order. The result is cached. */
   async #callsInNeed(): Promise<readonly Call[]> {
     if (this.#calls !== undefined) return this.#calls;
     this.#emptyFolder();
@@ -129,7 +134,10 @@ function callsOf(kind: CallKind, calls: readonly Call[]): readonly Call[] {
   return calls.filter(({ name }) => (CALLS[kind] as readonly string[]).includes(name));
 }
 
-/** Resolves with how the process has ended. Throws HangFailure, and ends it, when it is silent. */
+/**
+ * Waits for the process to exit, and resolves to a failure that describes the exit. If the process
+ * stops producing output, kills it and throws HangFailure.
+ */
 async function untilEnd(child: EngineChild): Promise<ConformanceFailure> {
   try {
     for (;;) await child.nextAnswer();

@@ -1,15 +1,15 @@
-// Reads a store whole, and says what is wrong with the answers.
+// Reads every key of a store, and checks the results against the writes that were applied.
 
 import type { Engine } from "../../engines/engine.ts";
 import { FOREIGN, KEY_BYTES, KEY_NAMES, type State, writeOf } from "./writes.ts";
 
 /**
- * - `recovered`: everything is there.
- * - `detected`: an error says that something is wrong, and nothing else is.
- * - `prefix`: the store is as it was before its last writes, where that is allowed.
- * - `wrongValue`: a value that was never written, or an old one.
- * - `missingKey`: a key that is there has no value.
- * - `resurrected`: a deleted key is back.
+ * - `recovered`: all data is intact.
+ * - `detected`: the engine reported an error, and returned no wrong data.
+ * - `prefix`: the store is missing only its latest writes, and the case allows that.
+ * - `wrongValue`: a key has a stale value, or a value that was never written.
+ * - `missingKey`: a key that should exist has no value.
+ * - `resurrected`: a deleted key has a value again.
  */
 export type Outcome =
   | ("detected" | "recovered" | "prefix")
@@ -17,17 +17,17 @@ export type Outcome =
 
 export interface Verdict {
   readonly outcome: Outcome;
-  /** What was seen, for an outcome that is wrong, or the error. */
+  /** The wrong data that was observed or, for `detected`, the error message. */
   readonly seen?: string;
-  /** Whether a value was seen that nobody wrote. */
+  /** Whether a read returned a value that was never written. */
   readonly isInvented?: boolean;
 }
 
-/** Where an error stands for the answer. */
+/** Placeholder for the result of a read that failed with an error. */
 const UNKNOWN = Number.NaN;
 
 interface Reading {
-  /** One for each way to read everything. */
+  /** One pass per access method: gets, a forward scan and a reverse scan. */
   readonly passes: readonly { readonly how: string; readonly found: State }[];
   readonly error: string | undefined;
 }
@@ -36,7 +36,10 @@ export function detected(error: unknown): Verdict {
   return { outcome: "detected", seen: messageOf(error) };
 }
 
-/** @param allowed whether the store may be in the state after this write */
+/**
+ * Checks that the store is in the last of `states`, or in an allowed earlier state.
+ * @param allowed whether the store may be in the state that follows the given write
+ */
 export async function judgeStore(
   engine: Engine,
   states: readonly State[],
@@ -54,8 +57,9 @@ export async function judgeStore(
 }
 
 /**
- * Judges a store some of whose writes have failed.
- * @param possible for each key the writes that its value may be from, the last acknowledged first
+ * Checks a store after some of its writes have failed.
+ * @param possible for each key, the writes whose value it may hold, starting with the last
+ *        acknowledged write
  */
 export async function judgePossible(
   engine: Engine,
@@ -86,13 +90,13 @@ function isSame(found: number, wanted: number): boolean {
   return Number.isNaN(found) || found === wanted;
 }
 
-/** The worst of what differs from the last state. */
+/** Returns the most serious difference between `found` and the expected state `last`, if any. */
 function lieIn(found: State, last: State): (Verdict & { readonly seen: string }) | undefined {
   const wrong = found.flatMap((write, i) => {
     return isSame(write, last[i]!) ? [] : [{ write, key: KEY_NAMES[i]!, wanted: last[i]! }];
   });
   const told = (write: number) => {
-    if (write === FOREIGN) return "a value that nobody wrote";
+    if (write === FOREIGN) return "a value that was never written";
     return write === 0 ? "no value" : `the value of write ${write}`;
   };
   const kindOf = ({ write, wanted }: (typeof wrong)[number]): Outcome => {
@@ -104,7 +108,7 @@ function lieIn(found: State, last: State): (Verdict & { readonly seen: string })
     const one = its.find(({ write }) => write === FOREIGN) ?? its[0];
     if (one === undefined) continue;
     const { key, write, wanted } = one;
-    const seen = `${key} has ${told(write)}, and must have ${told(wanted)}`;
+    const seen = `${key} has ${told(write)}, expected ${told(wanted)}`;
     return { outcome, seen, isInvented: write === FOREIGN };
   }
   return undefined;
@@ -128,12 +132,15 @@ async function readAll(engine: Engine): Promise<Reading> {
   if (!engine.supports.scan) return { passes, error };
   for (const reverse of [false, true]) {
     const found = await scanAll(engine, reverse, note);
-    passes.push({ how: reverse ? "scan backward" : "scan", found });
+    passes.push({ how: reverse ? "reverse scan" : "scan", found });
   }
   return { passes, error };
 }
 
-/** Keys that a scan went past are absent; those that it did not reach for an error are unknown. */
+/**
+ * Keys that the scan skipped count as absent. Keys that it did not reach because of an error count
+ * as unknown.
+ */
 async function scanAll(
   engine: Engine,
   reverse: boolean,
@@ -148,7 +155,7 @@ async function scanAll(
       for (let i = 0; i < chunk.count; i++) {
         const name = new TextDecoder().decode(chunk.key(i));
         const at = order.findIndex((key) => KEY_NAMES[key] === name);
-        // A key that nobody wrote, or one out of order.
+        // The key was never written, or is out of order.
         if (at < passed) return found.fill(FOREIGN);
         passed = at + 1;
         found[order[at]!] = writeOf(chunk.value(i));

@@ -1,9 +1,10 @@
-// Crashes and losses of power for engines that open their files themselves: strace records what an
-// engine asks of the kernel in all its lives, and from that follows what the kernel or the disk has
-// at any moment.
+// Simulates crashes and power losses for engines that open their files themselves. strace records
+// the engine's system calls during all open-write-close cycles. Replaying a prefix of that trace
+// gives the contents of the page cache or of the disk at any moment.
 //
-// A second crash, while the store recovers from the first, takes a recording for each first one.
-// There are a few of them, each with all its moments.
+// A second crash, during recovery from the first, requires a separate recording for each first
+// crash. So only a few first crashes are recorded, and the second can occur at any point of their
+// recovery.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -20,7 +21,10 @@ import type { Files } from "./damage.ts";
 import type { Mark } from "./lives.ts";
 import { STORE_FOLDER, writeFiles } from "./stage.ts";
 
-/** Files beside the store, with the number of the last such write. */
+/**
+ * Marker files next to the store. Each holds the number of the last write that reached that mark:
+ * acknowledged, or durable ("sure").
+ */
 const MARKS: Readonly<Record<Mark, string>> = { acknowledged: "ACKNOWLEDGED", sure: "SURE" };
 const RECOVERIES = 3;
 
@@ -30,14 +34,14 @@ export function markWrite(dir: string, mark: Mark, write: number): void {
 
 export interface RecordedLoss {
   readonly files: Files;
-  /** The last write that must be there. */
+  /** The number of the last write that must have survived. */
   readonly sure: number;
   readonly what: string;
 }
 
 /**
- * Records what a task of engine-process.ts does in the folder of this name, which has a store with
- * the files `start`.
+ * Runs a task of engine-process.ts in the directory `name`, and returns its recorded file
+ * operations. The store initially contains the files `start`.
  */
 export type Recorder = (
   task: "live" | "recover",
@@ -60,13 +64,16 @@ export class RecordedLives {
     });
   }
 
-  /** Kills the process at some call; every other time the next one too, while it recovers. */
+  /**
+   * Simulates a kill at a random system call. In half of the cases, the next process is also
+   * killed, during recovery.
+   */
   kill(random: Random): RecordedLoss {
     if (random.nextBelow(2) === 0) return this.#kill(random);
     const { first, events } = this.#recoveries[random.nextBelow(RECOVERIES)]!;
     const end = random.nextBelow(events.length + 1);
     const files = storeIn(filesAfterKill([...eventsOf(first.files), ...events.slice(0, end)]));
-    const what = `${first.what}, and again at call ${end} of ${events.length} after that`;
+    const what = `${first.what}, and again at call ${end} of ${events.length} of the recovery`;
     return { ...first, files, what };
   }
 
@@ -75,14 +82,14 @@ export class RecordedLives {
     return { files: storeIn(filesAfterKill(events)), sure: write, what: `killed at ${at}` };
   }
 
-  /** The power fails at some moment after the first write is sure. */
+  /** Simulates a power loss at a random moment after the first write has become durable. */
   losePower(random: Random): RecordedLoss {
     const { events, write, at } = this.#endAfter("sure", random);
     const files = storeIn(filesAfterPowerLoss(events, random));
     return { files, sure: write, what: `power lost at ${at}` };
   }
 
-  /** The events up to one at random that comes after the first write with the mark. */
+  /** Returns a random prefix of the events that includes at least one write with the given mark. */
   #endAfter(mark: Mark, random: Random) {
     const isMark = (event: DiskEvent) => event.kind === "write" && event.file === MARKS[mark];
     const first = this.#events.findIndex(isMark);
@@ -93,7 +100,9 @@ export class RecordedLives {
     return {
       events,
       write,
-      at: `call ${end} of ${this.#events.length}, write ${write} was ${mark}`,
+      at:
+        `call ${end} of ${this.#events.length}, write ${write} was ` +
+        `${mark === "sure" ? "durable" : mark}`,
     };
   }
 }
@@ -103,7 +112,7 @@ function storeIn(files: Files): Files {
   return new Map(inStore.map(([name, bytes]) => [path.relative(STORE_FOLDER, name), bytes]));
 }
 
-/** Events that make these files of the store. */
+/** Returns the events that create these files in the store's directory. */
 function eventsOf(files: Files): DiskEvent[] {
   return [...files].flatMap(([name, bytes]): DiskEvent[] => {
     const file = path.join(STORE_FOLDER, name);
@@ -114,12 +123,17 @@ function eventsOf(files: Files): DiskEvent[] {
   });
 }
 
-/** What the engine does cannot be replayed: it writes through a memory map, say. */
+/**
+ * The engine's file operations cannot be replayed, for example because it writes through a memory
+ * map.
+ */
 export class NotRecorded extends Error {}
 
 /**
- * Runs a program that works in `dir`, or reads what strace has recorded of it before.
- * @param start what a crash has left there: whether an engine can open it is for the cases to judge
+ * Runs `command` under strace and returns its file operations in `dir`. Reuses an earlier trace if
+ * one exists.
+ * @param start the files left by a crash. The command may then fail, because the cases themselves
+ *        check whether the engine can open these files.
  */
 export function recordOnce(
   dir: string,
@@ -130,17 +144,19 @@ export function recordOnce(
   if (!fs.existsSync(trace)) {
     writeFiles(path.join(dir, STORE_FOLDER), start ?? new Map());
     const words = [...straceArguments(`${trace}.tmp`), ...command];
-    // The program tells the parent of this process itself how far it is.
+    // The program sends its status lines directly to the parent of this process.
     const stdio = ["ignore", "ignore", "pipe", LINES_FD] as const;
     const { status, stderr } = spawnSync("strace", words, { encoding: "utf8", stdio: [...stdio] });
     if (status !== 0 && start === undefined) {
-      throw new NotRecorded(`no recording: strace ended with ${status}: ${stderr.slice(-500)}`);
+      throw new NotRecorded(
+        `cannot record system calls: strace exited with status ${status}: ${stderr.slice(-500)}`,
+      );
     }
     fs.renameSync(`${trace}.tmp`, trace);
   }
   try {
     return readTrace(fs.readFileSync(trace), fs.realpathSync(dir));
   } catch (error) {
-    throw new NotRecorded(`no recording: ${(error as Error).message}`);
+    throw new NotRecorded(`cannot record system calls: ${(error as Error).message}`);
   }
 }

@@ -1,5 +1,5 @@
-// Where an engine finds the files of a case: in memory if it takes them from `options.fileSystem`,
-// which is many times faster; else in a folder.
+// Holds the files of the store under test. They are in memory if the engine does all its I/O
+// through `options.fileSystem`, which is many times faster, and otherwise in a real directory.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -12,11 +12,14 @@ import type { RandomLike } from "../../engines/storage/memory-file.ts";
 import type { Files } from "./damage.ts";
 
 const STORE = "/store";
-/** Where a store that does not fit in memory is, below the folder of its stage. */
+/** The subdirectory of the fixture's directory that holds a store on the real file system. */
 export const STORE_FOLDER = "store";
 const CACHE_BYTES = 256 * 1024;
 
-/** The smallest files that our engines take, so that a small store has several. */
+/**
+ * The smallest file sizes that the built-in engines accept, so that even a small store has several
+ * files.
+ */
 const SMALL_FILES: Readonly<Record<string, EngineOptions["settings"]>> = {
   hashlog: { segmentSizeBytes: 64 * 1024 },
   memory: { snapshotLogBytes: 64 * 1024 },
@@ -33,7 +36,7 @@ export interface StageOptions {
   readonly module: EngineModule;
   readonly durability: Durability;
   readonly settings: EngineOptions["settings"];
-  /** An existing folder for stores that do not fit in memory. */
+  /** An existing directory, for stores that cannot use the in-memory disk. */
   readonly dir: string;
 }
 
@@ -48,7 +51,7 @@ export class Stage {
     if (isInMemory) this.#disk = new MemoryDisk();
   }
 
-  /** The disk of the case; undefined if the engine uses that of the machine. */
+  /** The in-memory disk, or undefined if the engine uses the real file system. */
   get disk(): MemoryDisk | undefined {
     return this.#disk;
   }
@@ -57,7 +60,7 @@ export class Stage {
     return this.#options.module.supports;
   }
 
-  /** Lays these files, and nothing else. */
+  /** Replaces all files of the store with `files`. */
   lay(files: Files): void {
     if (this.#disk !== undefined) {
       const all = [...files].map(([name, bytes]) => [path.join(STORE, name), bytes] as const);
@@ -68,7 +71,7 @@ export class Stage {
     writeFiles(this.#dir, files);
   }
 
-  /** The files as the kernel has them now. */
+  /** Returns the current contents of the files, including data that has not been synced. */
   files(): Files {
     if (this.#disk === undefined) return readFiles(this.#dir);
     const all = [...this.#disk.files()].map(([name, bytes]) => {
@@ -83,7 +86,7 @@ export class Stage {
     return openIn(this.#options, { dir: STORE, fileSystem: this.#mount });
   }
 
-  /** Ends the process of the engine, as far as its disk knows. Only in memory. */
+  /** Simulates a kill of the engine's process. Requires the in-memory disk. */
   kill(): void {
     this.#disk!.kill();
     this.#mount = undefined;
@@ -117,7 +120,7 @@ export async function takesFileSystem(options: StageOptions): Promise<boolean> {
     openSync: (name, mode) => {
       const file = nodeFileSystem.openSync(name, mode);
       const write = file.writeSync.bind(file);
-      // Adapters may open a file of their store only to sync it.
+      // Count only writes, because an adapter may open a file through `fileSystem` just to sync it.
       file.writeSync = (...range) => {
         seen.add(path.resolve(name));
         write(...range);
@@ -137,7 +140,7 @@ export async function takesFileSystem(options: StageOptions): Promise<boolean> {
   return names.length > 0 && names.every(isOurs);
 }
 
-/** Replaces the folder by one with these files. */
+/** Replaces the contents of `dir` with these files. */
 export function writeFiles(dir: string, files: Files): void {
   fs.rmSync(dir, { recursive: true, force: true });
   fs.mkdirSync(dir, { recursive: true });
@@ -158,7 +161,7 @@ export function readFiles(dir: string): Files {
   return files;
 }
 
-/** Some engines remove files in the background. */
+/** Returns undefined for a missing file, since some engines remove files in the background. */
 function readIfThere(file: string): Buffer | undefined {
   try {
     return fs.readFileSync(file);

@@ -1,16 +1,16 @@
-// strace, which shows the system calls of a process, and makes them fail.
+// Uses strace to record the system calls of a process, and to make them fail.
 //
-// Calls are counted for each thread and each name by itself: that is how strace finds the one that
-// shall fail. An engine with threads of its own may therefore meet its fault at another moment when
-// a case is repeated.
+// strace selects the calls to fail by counting them separately for each thread and system call
+// name. An engine with its own threads may therefore hit the fault at a different moment when a
+// case is repeated.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 
 /**
- * strace ends its program on SIGTERM, even while it writes a file. With one thread for all work
- * that Node gives away, more of the calls come in the same order again.
+ * `-I 2` makes strace terminate the traced program on SIGTERM, even while strace is writing to an
+ * output file. A libuv thread pool of size 1 makes the order of the calls more reproducible.
  */
 const STRACE = [
   ...["strace", "-I", "2", "-f", "-E", "UV_THREADPOOL_SIZE=1"],
@@ -27,7 +27,7 @@ export const CALLS = {
   sync: SYNCS,
   read: READS,
   rename: NAMES,
-  /** What needs room on the disk. */
+  /** Calls that need free disk space. */
   grow: [...WRITES, "fallocate"],
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
@@ -35,36 +35,45 @@ export type CallKind = keyof typeof CALLS;
 
 export interface Call {
   readonly name: string;
-  /** 1 for the first of this name that its thread makes on files of the store. */
+  /**
+   * The 1-based index among the calls with this name that the same thread makes on the store's
+   * files.
+   */
   readonly nth: number;
-  /** The file, below the folder of the store. */
+  /** The path of the file, relative to the store's directory. */
   readonly file: string;
 }
 
-/** Why system calls cannot be watched here; undefined if they can. */
+/** Returns the reason why strace cannot be used on this machine, or undefined if it can. */
 export function whyNoStrace(): string | undefined {
-  if (process.platform !== "linux") return "it needs strace, which there is on Linux only";
+  if (process.platform !== "linux") return "it needs strace, which is only available on Linux";
   const inject = "inject=getpid:error=EIO:when=1..2";
   const words = [...STRACE.slice(1), "-o", "/dev/null", "-e", "trace=getpid", "-e", inject, "true"];
   const { error, status, stderr } = spawnSync("strace", words, { encoding: "utf8" });
-  if (error !== undefined) return "it needs strace, which watches the system calls of the engine";
-  return status === 0 ? undefined : `strace does not work here: ${stderr.trim().split("\n")[0]}`;
+  if (error !== undefined)
+    return "it needs strace to trace the engine's system calls; install strace";
+  return status === 0
+    ? undefined
+    : `strace does not work on this machine: ${stderr.trim().split("\n")[0]}`;
 }
 
-/** The words in front of a command that write all its calls on files to `trace`. */
+/** Returns a command prefix that records all file-related system calls in the file `trace`. */
 export function throughRecorder(trace: string): string[] {
   const names = new Set(Object.values(CALLS).flat());
-  // Paths are shown whole, and what is written as far as that allows.
+  // Print the path of each file descriptor, and up to 4096 bytes of each string, so that paths are
+  // not truncated.
   const shown = ["-y", "-s", "4096"];
   return [...STRACE, "--seccomp-bpf", ...shown, "-e", `trace=${[...names]}`, "-o", trace];
 }
 
 /**
- * Reads the calls on files below `dir` from such a file.
- * @param mark the calls before a thread writes this line are counted, but left out
+ * Parses a trace file, and returns the calls on files below `dir`.
+ * @param mark calls made before the process writes this line count towards `nth`, but are not
+ *        returned
  */
 export function readCalls(trace: string, dir: string, mark: string): Call[] {
-  // Folders of the suite have names of their own, without characters that strace escapes.
+  // Match only the last three path components: the suite chooses these names, so they contain no
+  // characters that strace escapes.
   const tail = dir.split(path.sep).slice(-3).join(path.sep);
   const counts = new Map<string, number>();
   const all: Call[] = [];
@@ -84,19 +93,24 @@ export function readCalls(trace: string, dir: string, mark: string): Call[] {
   return all;
 }
 
-/** A store in need may begin files that the recorded one did not have. */
+/**
+ * Under faults, a store may create numbered files that the fault-free recording did not have.
+ * Faults therefore also cover this many following file numbers.
+ */
 const NEXT_FILES = 20;
 
 interface Injection {
-  /** The names of the calls. */
+  /** The names of the system calls that fail. */
   readonly calls: readonly string[];
   readonly error: "EIO" | "ENOSPC";
-  /** Which of each name and thread, from 1 on, both included. */
+  /** The 1-based, inclusive range of calls that fail, counted per name and thread. */
   readonly first: number;
   readonly last: number;
 }
 
-/** The words in front of a command that let its calls on these files below `dir` fail. */
+/**
+ * Returns a command prefix that injects errors into the system calls on these files below `dir`.
+ */
 export function throughFaults(
   { calls, error, first, last }: Injection,
   dir: string,

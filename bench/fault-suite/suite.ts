@@ -1,9 +1,10 @@
-// `engines --suite faults`: hurts the stores of several engines in the same ways, and counts what
-// becomes of them.
+// `engines --suite faults`: injects the same faults into the stores of several engines, and counts
+// the outcomes.
 //
-// Every engine has a process that tries its cases, and is replaced when it dies or hangs. The time
-// is shared evenly over engines and faults, so a slow engine has fewer cases and not more time. The
-// start of an engine is a cost of all its faults, and what one fault leaves is for those after it.
+// Each engine runs its cases in a child process, which is replaced if it crashes or hangs. The time
+// is divided evenly among engines and faults, so a slow engine runs fewer cases instead of taking
+// longer. An engine's startup time is charged to all its faults, and time that one fault does not
+// use passes to the following faults.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -17,17 +18,20 @@ import { EngineChild, type Limits, NotReady } from "./engine-child.ts";
 import type { CaseAnswer, EngineQuestion, EngineTask, FaultScope, NotTried } from "./messages.ts";
 import { OutsideCases, PROGRAM } from "./outside.ts";
 
-const INTERRUPTED = "it was interrupted";
-const TIME_OVER = "the time was over; give more with --time";
-/** Cases that no engine could tell from a sound store, and that are not among those of a fault. */
+const INTERRUPTED = "the run was interrupted";
+const TIME_OVER = "the time limit was reached; increase --time";
+/**
+ * Notes on the cases that a fault excludes, because no engine could distinguish them from an intact
+ * store.
+ */
 const NOT_AMONG: Partial<Record<FaultName, string>> = {
   "older file":
-    "an open log that was replaced by itself at an earlier moment, or a whole folder of that " +
-    "moment, cannot be told from a sound one, and is not counted",
+    "rolling back an open log, or the entire directory, to an earlier state is undetectable, " +
+    "so these cases are not counted",
 };
 
 export interface TriedEngine {
-  /** For the rows; two modules may have the same. */
+  /** The name shown in the result rows. Two modules may have the same name. */
   readonly name: string;
   readonly specifier: string;
   readonly module: Pick<EngineModule, "version">;
@@ -38,18 +42,21 @@ export interface FaultSuiteOptions {
   readonly durability: Durability;
   readonly seed: number;
   readonly faults: readonly FaultName[];
-  /** For each fault of an engine, with its part of the start. The last case may end later. */
+  /**
+   * The time budget per engine and fault, including a share of the engine's startup. The last case
+   * may overrun it.
+   */
   readonly secondsEach: number;
   readonly limits: Limits;
-  /** For each fault of an engine; the default is no limit. */
+  /** The maximum number of cases per engine and fault; unlimited by default. */
   readonly casesMax?: number;
-  /** The only case to try; by default all from the first on. */
+  /** The number of a single case to run. By default, all cases run in order. */
   readonly only?: number;
-  /** An existing folder. */
+  /** An existing directory. */
   readonly dir: string;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** The command that shows a case again. */
+  /** Returns the command that reproduces a case. */
   readonly commandOf: (engine: string, fault: FaultName, n: number) => string;
   readonly onRow: (row: FaultRow) => void;
 }
@@ -67,7 +74,7 @@ interface Seen extends Omit<CaseAnswer, "outcome"> {
 
 const HARMLESS: ReadonlySet<Counted> = new Set(["detected", "recovered", "prefix"]);
 
-/** Tries all faults on one engine. Rejects when its first store cannot be made in time. */
+/** Runs all faults against one engine. Rejects if its initial store cannot be created in time. */
 export async function hurtEngine(
   engine: TriedEngine,
   options: FaultSuiteOptions,
@@ -75,7 +82,8 @@ export async function hurtEngine(
   const patient = new Patient(engine, options);
   const rows: FaultRow[] = [];
   try {
-    if (!(await patient.isReady())) throw new Error(`no store was made: ${TIME_OVER}`);
+    if (!(await patient.isReady()))
+      throw new Error(`cannot create the initial store: ${TIME_OVER}`);
     for (const [i, fault] of options.faults.entries()) {
       if (options.signal.aborted) break;
       const row = await patient.rowOf(fault, options.faults.length - i);
@@ -101,30 +109,36 @@ class Tally {
     crash: 0,
     hang: 0,
   };
-  /** Cases that would change nothing, or that nobody could tell from a sound store. */
+  /**
+   * The number of skipped cases, which would change nothing or be indistinguishable from an intact
+   * store.
+   */
   idle = 0;
   example: FaultRow["example"];
   #isInvented = false;
 
-  /** @param isTold whether it is an example even if all is well */
+  /**
+   * @param isAlwaysExample whether to keep the case as the example even if its outcome is harmless
+   */
   add({ outcome, what, isInvented = false }: Seen, isTold: boolean, command: () => string): void {
     this.counts.cases++;
     this.counts[outcome]++;
     if (HARMLESS.has(outcome) && !isTold) return;
-    // A value that nobody wrote says more than an old one.
+    // Keep the first example, except that a value that was never written replaces a less serious
+    // one.
     if (this.example !== undefined && (!isInvented || this.#isInvented)) return;
     this.#isInvented = isInvented;
     this.example = { what, command: command() };
   }
 }
 
-/** One engine with the process that tries its cases. */
+/** Runs the fault cases of one engine, and manages the child process that executes them. */
 class Patient {
   readonly #engine: TriedEngine;
   readonly #options: FaultSuiteOptions;
   readonly #dir: string;
   readonly #outside: OutsideCases;
-  /** When the time of all faults is over. */
+  /** The deadline for all faults of this engine. */
   readonly #endNs: number;
   #child: EngineChild | undefined;
   #scopes: Readonly<Record<string, FaultScope>> = {};
@@ -133,7 +147,7 @@ class Patient {
     this.#engine = engine;
     this.#options = options;
     this.#endNs = options.clock.now() + options.faults.length * options.secondsEach * 1e9;
-    // As the kernel names it, and so strace.
+    // Resolve symbolic links, because strace prints real paths.
     this.#dir = fs.realpathSync(fs.mkdtempSync(path.join(options.dir, "engine-")));
     this.#outside = new OutsideCases(this.#taskIn(this.#dir), options.dir, options.limits);
   }
@@ -166,7 +180,7 @@ class Patient {
     fs.rmSync(this.#dir, { recursive: true, force: true });
   }
 
-  /** Returns why not all cases were tried; undefined if they were. */
+  /** Returns the reason for stopping early, or undefined if all cases ran. */
   async #tryCases(fault: FaultName, endNs: number, tally: Tally): Promise<string | undefined> {
     const { clock, signal, casesMax, only, limits, commandOf } = this.#options;
     const { specifier } = this.#engine;
@@ -182,23 +196,24 @@ class Patient {
       else if ("notTried" in seen) return seen.notTried;
       else tally.add(seen, only !== undefined, () => commandOf(specifier, fault, n));
       if (counts.crash + counts.hang < limits.failuresMax) continue;
-      return `the rest was left out after ${limits.failuresMax} deaths and hangs`;
+      return `the remaining cases were skipped after ${limits.failuresMax} crashes and hangs`;
     }
     return undefined;
   }
 
-  /** @param end why not all cases were tried */
+  /** @param end the reason for stopping early, if any */
   #noteOf(fault: FaultName, { counts, idle }: Tally, end: string | undefined): string {
     const { how, notTried = end, possible } = this.#scopes[fault]!;
     const notes = [NOT_AMONG[fault]];
     if (counts.cases > 0) notes.unshift(how, end === TIME_OVER ? undefined : end);
     else if (notTried !== undefined) notes.unshift(`not tried: ${notTried}`);
-    else if (idle > 0) notes.unshift("no case: each would leave a store like a sound one");
-    else if (possible === 0) notes.unshift("no case: the store has no file that is large enough");
+    else if (idle > 0)
+      notes.unshift("no cases: each would be indistinguishable from an intact store");
+    else if (possible === 0) notes.unshift("no cases: no file of the store is large enough");
     return notes.filter((note) => note !== undefined).join("; ");
   }
 
-  /** Undefined where there is no such case. */
+  /** Resolves to undefined if the case does not exist. */
   async #try(fault: FaultName, n: number): Promise<Seen | NotTried | undefined> {
     try {
       const question = this.#scopes[fault]!.isOutside
@@ -224,7 +239,10 @@ class Patient {
     }
   }
 
-  /** Starts the engine if it does not run. False when the time is over, also before it is ready. */
+  /**
+   * Starts the engine process unless it is running. Returns false if the deadline has passed, or
+   * passes during startup.
+   */
   async isReady(): Promise<boolean> {
     const { clock, dir: tempDir, limits } = this.#options;
     const leftMs = (this.#endNs - clock.now()) / 1e6;

@@ -1,15 +1,15 @@
-// What a store of the suite holds: a fixed list of writes, so that the values of all keys after
-// each of them are known outside of the process that writes.
+// The fixed sequence of writes that the fault suite applies. Because it is deterministic, any
+// process can compute the expected value of every key after each write.
 
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 
 const KEYS = 40;
-/** A value in so many is larger than a block of any engine. */
+/** One write in this many has a value that is larger than a block of any engine. */
 const LARGE_EVERY = 37;
 const LARGE_BYTES = 6000;
 
-/** All keys in order, with one that is never written. */
+/** All keys in sorted order, including one key that is never written. */
 export const KEY_NAMES: readonly string[] = [
   ...Array.from({ length: KEYS }, (_, i) => `key ${String(i).padStart(2, "0")}`),
   "never written",
@@ -18,15 +18,18 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("latin1");
 export const KEY_BYTES: readonly Uint8Array[] = KEY_NAMES.map((name) => encoder.encode(name));
 
-/** The write that each key has its value from, in the order of `KEY_NAMES`; 0 where it has none. */
+/**
+ * For each key, in the order of `KEY_NAMES`, the number of the write whose value it holds, or 0 if
+ * it has no value.
+ */
 export type State = readonly number[];
 
-/** What a read found that no write has put there. */
+/** Used in place of a write number for a value that no write produced. */
 export const FOREIGN = -1;
 
 type Change = readonly [key: number, isDelete: boolean];
 
-/** The changes of write `n`, from 1 on: one, or those of a batch. */
+/** Returns the changes of write `n` (1-based): a single put or delete, or a batch of them. */
 export function changesOf(n: number, batches: boolean): readonly Change[] {
   const key = (n * 7 + Math.floor(n / KEYS) * 3) % KEYS;
   if (n % 6 === 5) return [[key, true]];
@@ -44,7 +47,10 @@ function valueFor(write: number): Uint8Array {
   return encoder.encode(text.padEnd(length, "abcdefghijklmnopqrstuvwxyz, "));
 }
 
-/** The write that a value is from: 0 for no value, FOREIGN for one that is from none. */
+/**
+ * Returns the number of the write that produced `value`: 0 for no value, and FOREIGN if no write
+ * produced it.
+ */
 export function writeOf(value: Uint8Array | undefined): number {
   if (value === undefined) return 0;
   const write = Number(/^value of write (\d+)\. /.exec(decoder.decode(value.subarray(0, 40)))?.[1]);
@@ -52,7 +58,7 @@ export function writeOf(value: Uint8Array | undefined): number {
   return Buffer.compare(value, valueFor(write)) === 0 ? write : FOREIGN;
 }
 
-/** Does write `n`. */
+/** Applies write `n` to the engine. */
 export function applyWrite(engine: Engine, n: number): MaybePromise<void> {
   const changes = changesOf(n, engine.supports.atomicBatch);
   const [[key, isDelete]] = changes as [Change];
@@ -67,7 +73,7 @@ export function applyWrite(engine: Engine, n: number): MaybePromise<void> {
   return engine.batch(batch);
 }
 
-/** The states after writes 0 to `last`; the first is the empty store. */
+/** Returns the expected state after each of the writes 0 to `last`. State 0 is the empty store. */
 export function statesOf(last: number, batches: boolean): readonly State[] {
   const states: State[] = [KEY_NAMES.map(() => 0)];
   for (let n = 1; n <= last; n++) {

@@ -1,5 +1,5 @@
 // Misbehaving clients, used to measure their effect on other clients. Until killed, this program
-// holds silent connections to an address, and sends noise, invalid requests, and requests that
+// holds stalled connections to an address, and sends noise, invalid requests, and requests that
 // declare an excessive size.
 //
 // `node bench/faults/bad-clients.ts HOST:PORT`

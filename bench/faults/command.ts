@@ -1,6 +1,8 @@
-// Runs a command of the user as a fault, or to undo one: without a shell, and without input.
+// Runs a user-supplied command that injects or undoes a fault. The command runs without a shell and
+// without standard input.
 //
-// Its errors go to a file, since what it leaves running may go on to write there.
+// Its standard error goes to a file instead of a pipe, because background processes that it starts
+// may keep writing there.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
@@ -11,20 +13,20 @@ import { killAtEnd } from "../system/reaper.ts";
 import { StoreError } from "../system/store-error.ts";
 import { commandWithoutPasswords, outputWithoutPasswords } from "../system/without-passwords.ts";
 
-/** Time for a command to end. */
+/** The time limit of a command. */
 const COMMAND_SECONDS = 60;
-/** Time for one that is asked to end; then it is killed. */
+/** The time between SIGTERM and SIGKILL. */
 const GRACE_SECONDS = 5;
 const COMPLAINT_BYTES = 4096;
 
 interface CommandWorld {
   readonly timer: Timer;
-  /** An existing folder. */
+  /** An existing directory. */
   readonly dir: string;
 }
 
 export class RunningCommand {
-  /** Rejects with STORE_COMMAND if it fails, or does not end in time. */
+  /** Rejects with STORE_COMMAND if the command fails or times out. */
   readonly ended: Promise<void>;
   readonly #child: ChildProcess;
   readonly #timer: Timer;
@@ -39,12 +41,12 @@ export class RunningCommand {
     this.ended = this.#watch(words, errors);
   }
 
-  /** Kills it if it still runs when this process ends. */
+  /** Ensures that the command is killed if it is still running when this process exits. */
   tieToProcess(): void {
     killAtEnd(this.#child, "group");
   }
 
-  /** Asks it to end, with all that it has started, and kills it if it does not. */
+  /** Sends SIGTERM to the command's process group, and SIGKILL after the grace period. */
   stop(): void {
     if (this.#cancelKill !== undefined) return;
     signalGroup(this.#child, "SIGTERM");
@@ -65,13 +67,13 @@ export class RunningCommand {
     try {
       const how = await howEnded(this.#child);
       if (how === undefined && !isLate) return;
-      const what = isLate ? `did not end within ${COMMAND_SECONDS} s` : how;
+      const what = isLate ? `timed out after ${COMMAND_SECONDS} s` : how;
       const said = outputWithoutPasswords(firstLineOf(errors), words);
       const why = said === "" ? "" : `: ${said}`;
       throw new StoreError("STORE_COMMAND", `\`${name}\` ${what}${why}`);
     } finally {
       cancel();
-      // What it has started may not have ended with it.
+      // Child processes of a stopped command may have outlived it.
       if (this.#cancelKill !== undefined) this.kill();
       this.#cancelKill?.();
       fs.closeSync(errors);
@@ -79,37 +81,37 @@ export class RunningCommand {
   }
 }
 
-/** Starts a command that this process does not wait for, since it ends. */
+/** Starts a command without waiting for it, for use when this process is about to exit. */
 export function startAlone(words: readonly string[]): void {
   start(words, "ignore").on("error", () => {});
 }
 
-/** Ctrl-C in a terminal is for this process alone, so that commands have a group of their own. */
+/** Starts the command in its own process group, so that Ctrl-C in a terminal does not reach it. */
 function start([program, ...args]: readonly string[], errors: number | "ignore"): ChildProcess {
   return spawn(program!, args, { stdio: ["ignore", "ignore", errors], detached: true });
 }
 
-/** Resolves to undefined after a success. */
+/** Resolves to a description of the failure, or to undefined if the command succeeded. */
 function howEnded(child: ChildProcess): Promise<string | undefined> {
   return new Promise((resolve) => {
     child.once("error", ({ code }: NodeJS.ErrnoException) => {
-      const why = code === "ENOENT" ? "there is no such program" : "it is no program to run";
+      const why = code === "ENOENT" ? "program not found" : "the file is not executable";
       resolve(`cannot be started (${code}): ${why}`);
     });
     child.once("exit", (code, signal) => {
       if (code === 0) resolve(undefined);
-      else resolve(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`);
+      else resolve(code === null ? `was terminated by ${signal}` : `failed with exit code ${code}`);
     });
   });
 }
 
 function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
-  // Undefined when it could not be started.
+  // The pid is undefined if the command could not be started.
   if (pid === undefined) return;
   try {
     process.kill(-pid, signal);
   } catch {
-    // It has ended by itself.
+    // The process group has already exited.
   }
 }
 

@@ -1,10 +1,11 @@
-// Which servers are cut off from the others. Those of a group stay connected among themselves.
+// Tracks network partitions between servers. Servers in the same isolated group can still reach
+// each other.
 
 export abstract class Cuts {
-  /** Groups of servers that do not reach the others, by the names in them. */
+  /** The isolated groups of servers, keyed by their members' names. */
   readonly #groups = new Map<string, ReadonlySet<string>>();
 
-  /** Makes the links as `areApart` says. */
+  /** Blocks or unblocks every link to match the current partitions. */
   protected abstract setAll(): Promise<void>;
 
   protected areApart(one: string, other: string): boolean {
@@ -15,13 +16,13 @@ export abstract class Cuts {
     return [...this.#groups.values()].some((group) => group.has(name));
   }
 
-  /** Nothing passes between these servers and the others, and no connection closes. */
+  /** Blocks all traffic between these servers and the rest, without closing any connection. */
   cut(...group: string[]): Promise<void> {
     this.#groups.set(group.join(" "), new Set(group));
     return this.setAll();
   }
 
-  /** Takes a cut of these servers back. */
+  /** Removes the partition that `cut` created for the same servers. */
   heal(...group: string[]): Promise<void> {
     this.#groups.delete(group.join(" "));
     return this.setAll();

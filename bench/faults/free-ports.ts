@@ -9,20 +9,20 @@ import type { Timer } from "../measure/timer.ts";
 
 export const HOST = "127.0.0.1";
 /**
- * Where this user's processes agree on ports. It is the same for all of them, whatever TMPDIR says,
- * since they share the ports too.
+ * The lock directory through which this user's processes coordinate their choice of ports. It
+ * ignores TMPDIR, because processes with different TMPDIR values still share the same ports.
  */
 export const PORTS_DIR = `/tmp/ringbench-ports-${process.getuid?.()}`;
 const PORT_MAX = 65_535;
 const LOOK_EVERY_NS = 50e6;
-/** Number of tries before the user is informed. */
+/** The number of failed attempts after which `onWait` is called. */
 const LOOKS_IN_SILENCE = 40;
 
 /**
  * Takes a lock that must be held from the search for free ports until the nodes listen there.
  * Otherwise, two processes of this user could choose the same ports.
  *
- * @param onWait called once if another process holds the lock for long, since its stores may take
+ * @param onWait called once if another process holds the lock for a long time; its stores may take
  *   minutes to open.
  */
 export async function lockPorts(timer: Timer, onWait?: () => void): Promise<FolderLock> {
@@ -47,25 +47,34 @@ export async function takenPorts(ports: readonly number[]): Promise<number[]> {
   return taken;
 }
 
-/** The ports from `first` on. Rejects with ClusterError CLUSTER_SETTINGS if one is in use. */
+/**
+ * Returns `count` consecutive ports, starting at `first`. Rejects with ClusterError
+ * CLUSTER_SETTINGS if any of them is in use.
+ */
 export async function portsFrom(first: number, count: number): Promise<number[]> {
   const ports = Array.from({ length: count }, (_, i) => first + i);
   const taken = await takenPorts(ports.filter((port) => port <= PORT_MAX));
   if (taken.length === 0 && first + count - 1 <= PORT_MAX) return ports;
-  const why = taken.length === 0 ? `ports end at ${PORT_MAX}` : `taken: ${taken.join(", ")}`;
-  const cure = "give another first port, or none to take the next that are free";
-  const what = `the cluster needs the ports ${first} to ${first + count - 1}`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${what}, ${why}; ${cure}`);
+  const why =
+    taken.length === 0
+      ? `the highest port is ${PORT_MAX}`
+      : `these are in use: ${taken.join(", ")}`;
+  const cure = "choose another first port, or omit it to use the next free ports";
+  const what = `the cluster requires ports ${first} to ${first + count - 1}`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${what}, but ${why}; ${cure}`);
 }
 
-/** The first free ports from `first` on. */
+/** Returns the first `count` free ports at or above `first`. */
 export async function freePorts(first: number, count: number): Promise<number[]> {
   const ports: number[] = [];
   for (let port = first; ports.length < count && port <= PORT_MAX; port++) {
     if (await isFree(port)) ports.push(port);
   }
   if (ports.length === count) return ports;
-  throw new ClusterError("CLUSTER_SETTINGS", `no ${count} ports are free from ${first} on`);
+  throw new ClusterError(
+    "CLUSTER_SETTINGS",
+    `cannot find ${count} free ports at or above ${first}`,
+  );
 }
 
 function isFree(port: number): Promise<boolean> {

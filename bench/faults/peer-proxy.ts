@@ -1,6 +1,7 @@
-// An HTTP proxy for one server, through which it reaches its peers. Each peer has one address for
-// all others, which does not tell who asks. Here that is known, so that a request or a connection
-// takes the link between these two, which can be cut (server-links.ts).
+// An HTTP proxy through which one server reaches its peers. A peer advertises the same address to
+// all servers, so the address alone does not identify the sender. With one proxy per server the
+// sender is known, and each request or connection is routed over the link between the two servers,
+// which can be cut (server-links.ts).
 
 import http from "node:http";
 import net from "node:net";
@@ -10,7 +11,10 @@ import { HOST } from "./free-ports.ts";
 /** Each request gets its own connection, because some responses never end. */
 const CONNECTION_OPTIONS = { agent: false, noDelay: true };
 
-/** The port of the link to the peer that listens there; undefined if there is none. */
+/**
+ * Returns the port of the link to the peer that listens on `peerPort`, or undefined for an unknown
+ * peer.
+ */
 type LinkTo = (peerPort: number) => Promise<number> | undefined;
 
 export class PeerProxy {
@@ -20,7 +24,7 @@ export class PeerProxy {
   private constructor(linkTo: LinkTo) {
     this.#server = http.createServer(async (request, response) => {
       const { method, headers, url } = request;
-      // Proxies are asked for whole addresses.
+      // Requests to a proxy carry an absolute URL.
       const to = URL.canParse(url!) ? new URL(url!) : undefined;
       const port = to && (await linkTo(Number(to.port)));
       if (port === undefined) {

@@ -1,5 +1,5 @@
-// The links between servers on this machine. Each goes through a proxy of its own, so that it can
-// be cut without the rights of an administrator.
+// The network links between servers on this machine. Each link passes through its own TCP proxy, so
+// that it can be cut without root privileges.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Random } from "../../workloads/random.ts";
@@ -11,7 +11,7 @@ import { TcpProxy } from "./tcp-proxy.ts";
 export interface LinkWorld {
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Tells the user one line. */
+  /** Prints a one-line warning for the user. */
   readonly warn?: (line: string) => void;
 }
 
@@ -25,14 +25,14 @@ export class ServerLinks extends Cuts {
   readonly #world: LinkWorld;
   readonly #links = new Map<string, Link>();
 
-  /** @param ports where the servers listen, by their names */
+  /** @param ports the port on which each server listens, by server name */
   constructor(ports: ReadonlyMap<string, number>, world: LinkWorld) {
     super();
     this.#ports = ports;
     this.#world = world;
   }
 
-  /** The port at which one server reaches another. */
+  /** Returns the proxy port through which `from` reaches `to`, and opens the proxy on first use. */
   async portFor(from: string, to: string): Promise<number> {
     const key = `${from} ${to}`;
     let link = this.#links.get(key);

@@ -1,34 +1,40 @@
-// A network of their own for servers on this machine, for stores whose servers tell each other one
-// address for all, so that no proxy can stand between two of them. Linux only, and only for root.
+// A private virtual network for servers on this machine. It is used for stores whose servers
+// advertise a single address to all peers, so that a proxy cannot be placed between two of them.
+// Requires Linux and root.
 //
-// Each server runs in a network namespace with an address of its own and a cable to a switch, which
-// has a namespace too. This process reaches them through one more cable. To cut two servers off
-// from each other, each gets a wrong hardware address for the other: what it sends is lost on the
-// way, as in a real network, and no connection closes. Clients still reach both.
+// Each server runs in its own network namespace, with its own address and a veth pair to a bridge,
+// which is in a separate namespace. This process reaches the bridge through another veth pair. To
+// partition two servers, each is given a wrong MAC address for the other: packets are silently
+// dropped, as in a real network, and no connection closes. Clients can still reach both servers.
 //
 // Invariants:
-//  I1. Nothing stays behind, however this process ends: a namespace lasts as long as the processes
-//  in it, its cables go with it, and the shell that holds it ends when its pipe to us closes.
+//  I1. Nothing is left behind, however this process exits: a namespace exists only while a process
+//      runs in it, its veth pairs are deleted with it, and the shell that keeps it alive (its
+//      "holder") exits when its pipe from this process closes.
 
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { StoreError } from "../system/store-error.ts";
 import { Cuts } from "./cuts.ts";
 
-/** Addresses for benchmarks of networks, which nobody else should use (RFC 2544). */
+/** A prefix in the address range that is reserved for network benchmarks (RFC 2544). */
 const NETWORK = "198.19";
 const NETWORKS = 256;
-/** The last part of our own address. */
+/** The last octet of this process's address. */
 const OWN = 254;
 const HOLD = "echo ready; read -r _";
 const TRIAL = ["--net", "ip", "link", "add", "switch", "type", "bridge"];
 
-/** Why this machine has no such networks, with the cure; undefined if it has. */
+/**
+ * Returns the reason why network namespaces cannot be used on this machine, with advice, or
+ * undefined if they can.
+ */
 export function networkMisfit(): string | undefined {
   const { error, status } = spawnSync("unshare", TRIAL, { stdio: "ignore" });
   if (error === undefined && status === 0) return undefined;
   const what =
-    "cutting these servers off takes network namespaces, and so Linux, iproute2 and root";
+    "partitioning these servers requires network namespaces, and " +
+    "therefore Linux, iproute2 and root";
   return `${what}: pause them instead, or run ringbench as root`;
 }
 
@@ -44,7 +50,7 @@ export class ServerNetwork extends Cuts {
     this.#number = number;
   }
 
-  /** Rejects with STORE_UNSUPPORTED where there are no such networks. */
+  /** Rejects with STORE_UNSUPPORTED if network namespaces are not available. */
   static async open(names: readonly string[]): Promise<ServerNetwork> {
     const reason = networkMisfit();
     if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
@@ -70,19 +76,19 @@ export class ServerNetwork extends Cuts {
     return `${NETWORK}.${this.#number}.${this.#seatOf(name)}`;
   }
 
-  /** The command that runs another one as this server. */
+  /** Wraps `command` so that it runs in the namespace of the named server. */
   commandFor(name: string, command: readonly string[]): string[] {
     return ["nsenter", `--net=${pathOf(this.#holders[this.#seatOf(name)]!)}`, ...command];
   }
 
   async close(): Promise<void> {
     if (this.#holders[0]!.exitCode !== null) return;
-    // The kernel would do it too, a little later.
+    // The kernel would also delete the link with the namespace, but only after a delay.
     await ip([`link delete ${deviceOf(this.#number)}`]);
     await endAll(this.#holders);
   }
 
-  /** The switch has the first holder. */
+  /** Returns the server's index in `#holders`. It starts at 1, because holder 0 is the bridge's. */
   #seatOf(name: string): number {
     return this.#names.indexOf(name) + 1;
   }
@@ -117,12 +123,12 @@ export class ServerNetwork extends Cuts {
   }
 }
 
-/** Our end of the cable. */
+/** Returns the name of this process's end of the veth pair. */
 function deviceOf(network: number): string {
   return `ringbench${network}`;
 }
 
-/** Nobody has number 0. */
+/** Returns the MAC address of a server. No server has index 0, so frames sent there are dropped. */
 function hardwareOf(seat: number): string {
   return `02:00:00:00:00:${seat.toString(16).padStart(2, "0")}`;
 }
@@ -131,14 +137,17 @@ function pathOf({ pid }: Pick<ChildProcess, "pid">): string {
   return `/proc/${pid}/ns/net`;
 }
 
-/** Lays the cable from this process, and resolves to the number of the network, which is free. */
+/**
+ * Connects this process to the bridge with a veth pair. Resolves to the first unused network
+ * number.
+ */
 async function connectTo({ pid }: ChildProcess): Promise<number> {
   for (let number = 0; ; number++) {
     const device = deviceOf(number);
     try {
       await ip([`link add ${device} type veth peer name host netns ${pid}`]);
     } catch (error) {
-      // Another run has this one.
+      // Another run is using this network number.
       if (number < NETWORKS - 1 && /exists/.test((error as Error).message)) continue;
       throw error;
     }
@@ -148,13 +157,21 @@ async function connectTo({ pid }: ChildProcess): Promise<number> {
   }
 }
 
-/** Runs these commands of `ip`, in the namespace of this process or of a holder. */
+/**
+ * Runs a batch of `ip` commands in the holder's namespace, or by default in that of this process.
+ */
 function ip(lines: readonly string[], holder?: ChildProcess): Promise<void> {
   const words = [`--net=${pathOf(holder ?? process)}`, "ip", "-batch", "-"];
   return new Promise((resolve, reject) => {
     const child = execFile("nsenter", words, (error, _, complaint) => {
       if (error === null) resolve();
-      else reject(new StoreError("STORE_UNSUPPORTED", `no network for the servers: ${complaint}`));
+      else
+        reject(
+          new StoreError(
+            "STORE_UNSUPPORTED",
+            `cannot set up the network for the servers: ${complaint}`,
+          ),
+        );
     });
     child.stdin!.end(`${lines.join("\n")}\n`);
   });

@@ -1,5 +1,6 @@
 // A TCP proxy that injects faults: it forwards connections with a delay, a limited rate, or not at
-// all. Other nodes connect through it if the node behind advertises its address (`advertise`).
+// all. Other nodes connect through it if the proxied node advertises the proxy's address
+// (`advertise`).
 //
 // Invariants:
 //  I1. Bytes of one connection and direction arrive in order, whatever the delays. They are lost
@@ -62,7 +63,7 @@ export class TcpProxy {
     return (this.#server.address() as net.AddressInfo).port;
   }
 
-  /** Changes the faults; data that already waits keeps its delay. */
+  /** Replaces the faults. Data that is already queued keeps its delay. */
   set(faults: Partial<WireFaults>): void {
     this.faults = { ...NO_FAULTS, ...faults };
     for (const wire of this.#wires) wire.wake();
@@ -71,7 +72,8 @@ export class TcpProxy {
   /** Ends all connections with a reset. */
   reset(): void {
     for (const socket of this.#sockets) {
-      // One that is being shut down cannot be reset: it would never close, nor would this process.
+      // A socket that is shutting down cannot be reset: it would never close, and would keep this
+      // process alive.
       if (socket.writableEnded) socket.destroy();
       else socket.resetAndDestroy();
     }

@@ -28,7 +28,7 @@ export async function openLivePage(state: LiveExperiment): Promise<LivePage> {
   const server: Server = createServer((request, response) => {
     const answer = answers[request.url ?? ""];
     const isFound = answer !== undefined && request.method === "GET";
-    const [type, body] = isFound ? answer() : ["text/plain", "there is nothing here\n"];
+    const [type, body] = isFound ? answer() : ["text/plain", "not found\n"];
     const rest = { "cache-control": "no-store", "content-security-policy": POLICY };
     response.writeHead(isFound ? 200 : 404, { "content-type": type, ...rest });
     response.end(body);
@@ -57,7 +57,10 @@ interface Current {
   total: number;
   opsPerSec: number;
   readonly rates: number[];
-  /** Division of the ring: each node's part ends at the share `until`, 0 to 1. */
+  /**
+   * The ranges of the ring, in order. `until` is the end of a range, as a fraction of the ring from
+   * 0 to 1.
+   */
   readonly ring?: readonly { readonly until: number; readonly node: string }[];
 }
 
@@ -99,7 +102,7 @@ export class LiveExperiment {
     };
   }
 
-  /** Serializes the state for the page. */
+  /** Serialises the state for the page. */
   toJSON(): object {
     const rows = this.#rows.toReversed();
     const current = [...this.#current];

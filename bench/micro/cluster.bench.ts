@@ -17,7 +17,9 @@ import { Random } from "../../workloads/random.ts";
 import type { MicroBenchmark } from "./micro-benchmark.ts";
 
 const OPERATIONS = 5000;
-/** Several keys in turn, so that the CPU cannot learn the branches of one. */
+/**
+ * The benchmarks cycle through many keys, so that the branch predictor cannot learn a single one.
+ */
 const KEYS = 500;
 const VALUE = new Uint8Array(100).fill(7);
 const EPOCH = 2 ** 47;
@@ -35,7 +37,8 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
     const first = keys.map((key) => writeAt(policy, key, "node-1", 3 + (key % 3)));
     const second = keys.map((key) => writeAt(policy, key, "node-2", 3 + (key % 2)));
     const both = keys.map((key) => policy.merge(first[key]!, second[key]!));
-    // A later write of the first actor that has seen both values, for a replica that has both.
+    // A later write by the first actor that supersedes both siblings, to be applied to a replica
+    // that holds both.
     const later = keys.map((key) => {
       const result = policy.update(both[key]!, {
         value: VALUE,
@@ -44,7 +47,7 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
         actor: { node: "node-1", epoch: EPOCH + key },
         nowWallMs: 1_700_000_000_100,
       });
-      if (result.outcome === "refused") throw new Error("a write was refused");
+      if (result.outcome === "refused") throw new Error("the conflict policy rejected a write");
       return result.set;
     });
     const bytes = both.map((set) => policy.encode(set));
@@ -78,7 +81,7 @@ function replicaWith(policy: ConflictPolicy): ReplicaVersions {
   return new ReplicaVersions({ policy, epochs });
 }
 
-/** Writes at one actor, each with the context of the previous one. */
+/** Applies `writes` writes at one actor, each with the context of the previous write. */
 function writeAt(policy: ConflictPolicy, key: number, node: string, writes: number): DvvSet {
   let set: DvvSet | undefined;
   for (let i = 0; i < writes; i++) {
@@ -89,7 +92,7 @@ function writeAt(policy: ConflictPolicy, key: number, node: string, writes: numb
       actor: { node, epoch: EPOCH + key },
       nowWallMs: 1_700_000_000_000 + i,
     });
-    if (result.outcome === "refused") throw new Error("a write was refused");
+    if (result.outcome === "refused") throw new Error("the conflict policy rejected a write");
     set = result.set;
   }
   return set!;
@@ -116,7 +119,7 @@ export async function ringBenchmarks(): Promise<MicroBenchmark[]> {
     const label = `${strategy.name}, ${ring.tokens.length} vnodes`;
     return [
       {
-        name: `look-up: ${label}`,
+        name: `lookup: ${label}`,
         operations: CALLS,
         run() {
           for (let i = 0; i < CALLS; i++) found[0]! += ring.lookup(positions[i]!);
@@ -136,11 +139,11 @@ export async function ringBenchmarks(): Promise<MicroBenchmark[]> {
 const EVENTS = 100_000;
 const NODES = ["a", "b", "c", "d", "e"];
 
-/** The schedule and the network of the simulator, without a product on top. */
+/** The simulator's scheduler and network alone, without any cluster code. */
 export async function simulationBenchmarks(): Promise<MicroBenchmark[]> {
   return [
     {
-      name: "an event, 1,000 of them waiting",
+      name: "run an event, with 1,000 queued",
       operations: EVENTS,
       async run() {
         const scheduler = new Scheduler(new Random(1));
@@ -153,7 +156,7 @@ export async function simulationBenchmarks(): Promise<MicroBenchmark[]> {
       },
     },
     {
-      name: "a datagram between five nodes, traced",
+      name: "deliver a traced datagram among five nodes",
       operations: EVENTS,
       async run() {
         const random = new Random(1);

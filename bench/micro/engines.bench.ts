@@ -1,4 +1,4 @@
-// Hot paths of our engines, and reads through the interface for Level databases.
+// Hot paths of the built-in engines, and reads through the Level-compatible interface.
 
 import { registerHooks } from "node:module";
 import { tmpdir } from "node:os";
@@ -34,22 +34,22 @@ export async function indexBenchmarks(): Promise<MicroBenchmark[]> {
   let next = 0;
   return [
     {
-      name: `find a key that is there, of ${KEYS}`,
+      name: `find an existing key among ${KEYS}`,
       operations: PROBES,
       run() {
-        // The step has no common factor with the number of keys: each probe is far from the last.
+        // The step is coprime with the number of keys, so each probe is far from the previous one.
         for (let i = 0; i < PROBES; i++) index.find(keys[(next = (next + 7919) % KEYS)]!);
       },
     },
     {
-      name: "find a key that is not there",
+      name: "find a missing key",
       operations: PROBES,
       run() {
         for (let i = 0; i < PROBES; i++) index.find(absent[i]!);
       },
     },
     {
-      name: `insert, from nothing to ${PROBES}`,
+      name: `insert ${PROBES} keys into an empty index`,
       operations: PROBES,
       run() {
         const fresh = new KeyIndex();
@@ -82,13 +82,13 @@ export async function recordBenchmarks(): Promise<MicroBenchmark[]> {
   return [
     { name: "encode a record of 116 B", operations: LOG_RECORDS, run: encodeAll },
     {
-      name: "verify it",
+      name: "verify a record",
       operations: LOG_RECORDS,
       run() {
         for (let i = 0; i < LOG_RECORDS; i++) {
           const at = i * length;
           if (!verifyRecord(buffer, at, length, FILE, at))
-            throw new Error(`record ${i} is damaged`);
+            throw new Error(`record ${i} is corrupt`);
         }
       },
     },
@@ -96,13 +96,17 @@ export async function recordBenchmarks(): Promise<MicroBenchmark[]> {
 }
 
 const DELETES = 300_000;
-/** More turns of the microtask queue than flush and compaction have steps. */
+/** Enough microtask ticks for an inline flush and compaction to finish. */
 const TURNS = 20_000;
 
-/** The first key of an `lsm` store behind deletes, after a read that has had them compacted. */
+/**
+ * Seeking the first live key of an `lsm` store past many deleted keys, after an earlier read has
+ * triggered their compaction.
+ */
 export async function deletesBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("deletes");
-  // The memtable has room for all deletes, so that no ordinary flush or compaction drops them.
+  // The memtable is large enough for all tombstones, so that no regular flush or compaction drops
+  // them.
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 28 });
   const numbers = Array.from({ length: DELETES }, (_, i) => Buffer.from(String(i).padStart(16)));
   for (const key of numbers) await engine.put(key, VALUE);
@@ -116,13 +120,16 @@ export async function deletesBenchmarks(): Promise<MicroBenchmark[]> {
   };
   await seek();
   for (let turn = 0; turn < TURNS; turn++) await undefined;
-  return [{ name: `a seek behind ${DELETES}, compacted`, operations: 1, run: seek }];
+  return [{ name: `seek past ${DELETES} compacted deletes`, operations: 1, run: seek }];
 }
 
 const SCANNED = 100_000;
 const SEEKS = 1000;
 
-/** The same records in a store that fits into its cache, and that reads have had unpacked. */
+/**
+ * Creates an `lsm` store that fits in its cache, and reads every key so that its tables are cached
+ * in decoded ("unpacked") form.
+ */
 async function unpackedTree(keys: readonly Uint8Array[]): Promise<Engine> {
   const dir = new DataDir(tmpdir()).emptyDir("unpacked");
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 26 });
@@ -133,7 +140,7 @@ async function unpackedTree(keys: readonly Uint8Array[]): Promise<Engine> {
   return engine;
 }
 
-/** Reads of `lsm`, from several tables of level 0 and a memtable, and from unpacked tables. */
+/** Reads of `lsm`: from several level-0 tables and a memtable, and from unpacked tables. */
 export async function treeBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("tree");
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 24 });
@@ -141,7 +148,7 @@ export async function treeBenchmarks(): Promise<MicroBenchmark[]> {
   const keys = Array.from({ length: SCANNED }, () => randomKey(random));
   for (const key of keys) await engine.put(key, VALUE);
   const unpacked = await unpackedTree(keys);
-  return [...readsOf("", engine, keys), ...readsOf(" of unpacked tables", unpacked, keys)];
+  return [...readsOf("", engine, keys), ...readsOf(" (unpacked tables)", unpacked, keys)];
 }
 
 function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): MicroBenchmark[] {
@@ -168,19 +175,20 @@ function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): Mi
       },
     },
     {
-      name: `scan, a record${where}`,
+      name: `scan, per record${where}`,
       operations: SCANNED,
       async run() {
         const cursor = engine.scan();
         for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
           for (let i = 0; i < chunk.count; i++) {
-            if (chunk.key(i).length + chunk.value(i).length === 0) throw new Error("no record");
+            if (chunk.key(i).length + chunk.value(i).length === 0)
+              throw new Error("the scan returned an empty record");
           }
         }
       },
     },
     {
-      name: `seek, and one record${where}`,
+      name: `seek and read one record${where}`,
       operations: SEEKS,
       async run() {
         for (let i = 0; i < SEEKS; i++) {
@@ -194,7 +202,10 @@ function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): Mi
 
 const LOGGED = 100_000;
 
-/** Puts that the kernel has when they return, and gets of what merges of `hashlog` have written. */
+/**
+ * Puts at durability `os`, which reach the kernel before they return, and gets from the merged
+ * segments of `hashlog`.
+ */
 export async function logBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const keys = Array.from({ length: LOGGED }, () => randomKey(random));
@@ -212,7 +223,7 @@ export async function logBenchmarks(): Promise<MicroBenchmark[]> {
         if (done !== undefined) await done;
       }
     };
-    benchmarks.push({ name: `put of ${name} at os`, operations: SEEKS, run });
+    benchmarks.push({ name: `${name} put at durability os`, operations: SEEKS, run });
   }
   const merged = await open("hashlog");
   for (const key of keys) await merged.put(key, VALUE);
@@ -220,13 +231,13 @@ export async function logBenchmarks(): Promise<MicroBenchmark[]> {
   const run = (): void => {
     for (let i = 0; i < SEEKS; i++) merged.get(keys[(at = (at + 797) % LOGGED)]!);
   };
-  return [...benchmarks, { name: "get of hashlog after a merge", operations: SEEKS, run }];
+  return [...benchmarks, { name: "hashlog get after a merge", operations: SEEKS, run }];
 }
 
 const LARGE_VALUES = 3000;
 const LARGE_VALUE = Buffer.alloc(10_000, 7);
 
-/** Large values of `lsm`, which are in files of their own. */
+/** Reads of large values, which `lsm` stores in separate files. */
 export async function valuesBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("values");
   const engine = await openEngine("lsm", { dir });
@@ -236,14 +247,14 @@ export async function valuesBenchmarks(): Promise<MicroBenchmark[]> {
   let at = 0;
   return [
     {
-      name: "get of 10 kB",
+      name: "get a 10 kB value",
       operations: LARGE_VALUES,
       run() {
         for (let i = 0; i < LARGE_VALUES; i++) engine.get(keys[(at = (at + 797) % LARGE_VALUES)]!);
       },
     },
     {
-      name: "scan, a value of 10 kB",
+      name: "scan, per 10 kB value",
       operations: LARGE_VALUES,
       async run() {
         const cursor = engine.scan();
@@ -263,8 +274,8 @@ const BYTES = { keyEncoding: "view", valueEncoding: "view" } as const;
 type Benchmarks = Promise<readonly MicroBenchmark[]>;
 
 /**
- * Reads through `ringbench/level` compared with classic-level. The engine `leveldb` wraps
- * classic-level with hardly more than a check, and is called directly without an adapter.
+ * Reads through `ringbench/level` compared with classic-level. The baseline is the `leveldb`
+ * engine, a thin wrapper around classic-level, called without the Level adapter.
  */
 export async function levelBenchmarks(): Promise<MicroBenchmark[]> {
   const data = new DataDir(tmpdir());
@@ -331,22 +342,22 @@ async function baseline(data: DataDir, keys: readonly string[]): Benchmarks {
   ];
 }
 
-/** The step has no common factor with the number of records, so each get is far from the last. */
+/** The step is coprime with the number of records, so each get is far from the previous one. */
 function stepFrom(at: number): number {
   return (at + 7919) % RECORDS;
 }
 
 const CHECKED_RECORDS = 200_000;
-/** So few that most runs are over before another process gets the core. */
+/** Small enough that most runs finish before the process is preempted. */
 const CHECKED_GETS = 50;
 const CHECK = /checksumWords\(buffer\.words, word \+ 1, .* === buffer\.words\[word\]! &&/;
 
-/** Reads of 100 B from files that the kernel has in memory, with their checksum and without. */
+/** Reads of 100 B values from the page cache, with and without checksum verification. */
 export async function checkBenchmarks(): Promise<MicroBenchmark[]> {
   const data = new DataDir(tmpdir());
   const keys = Array.from({ length: CHECKED_RECORDS }, (_, i) => Buffer.from(`${i}`.padStart(16)));
   const gets = async (name: string, module: EngineModule): Promise<MicroBenchmark> => {
-    // The smallest cache holds next to none of the records.
+    // The smallest possible cache holds almost none of the records.
     const engine = await module.open(completeOptions({ dir: data.emptyDir(name), cacheBytes: 1 }));
     for (const key of keys) await engine.put(key, VALUE);
     let at = 0;
@@ -366,8 +377,8 @@ export async function checkBenchmarks(): Promise<MicroBenchmark[]> {
 }
 
 /**
- * Runs all whenever one is to run, each time in the other order, so that a busy moment of the
- * machine hits them alike.
+ * Interleaves the benchmarks, so that background load affects them equally. Running one of them
+ * runs all, in alternating order, and saves the other timings for their next calls.
  */
 function inTurns(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
   const durations: number[][] = benchmarks.map(() => []);
@@ -388,7 +399,7 @@ function inTurns(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
   }));
 }
 
-/** Loads the engine once more, with a line of its source taken away. */
+/** Loads a second copy of `hashlog`, with the checksum comparison removed from its source. */
 async function withoutCheck(): Promise<EngineModule> {
   const query = "?unchecked";
   const engines = new URL("../../engines/", import.meta.url).href;
@@ -405,7 +416,11 @@ async function withoutCheck(): Promise<EngineModule> {
       const loaded = next(url, context);
       if (!url.endsWith(`/record.ts${query}`)) return loaded;
       const source = String(loaded.source);
-      if (!CHECK.test(source)) throw new Error("record.ts verifies in another way now");
+      if (!CHECK.test(source))
+        throw new Error(
+          "cannot find the checksum comparison in record.ts; update " +
+            "the CHECKSUM_COMPARISON pattern",
+        );
       return { ...loaded, source: source.replace(CHECK, "") };
     },
   });

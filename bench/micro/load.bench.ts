@@ -64,7 +64,7 @@ export async function histogramBenchmarks(): Promise<MicroBenchmark[]> {
       },
     },
     {
-      name: "record an operation, two readings of the clock",
+      name: "record an operation, with two clock reads",
       operations: RECORDINGS,
       run() {
         for (let i = 0; i < RECORDINGS; i++) {

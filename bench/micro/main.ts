@@ -1,4 +1,5 @@
-// `npm run bench:micro [NAME...]`: the micro-benchmarks whose file names contain one of the names.
+// `npm run bench:micro [NAME...]`: runs the suites whose names contain any NAME, or all suites by
+// default.
 
 import { Bench } from "tinybench";
 import { formatNanoseconds } from "../../reports/text/format.ts";

@@ -2,6 +2,6 @@ export interface MicroBenchmark {
   readonly name: string;
   /** Number of operations in one call of `run`. */
   readonly operations: number;
-  /** May return the time that counts, in milliseconds, as tinybench has it. */
+  /** May return a duration in milliseconds, which tinybench uses instead of its own timing. */
   run(): void | Promise<void> | { readonly overriddenDuration: number };
 }

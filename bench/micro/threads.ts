@@ -1,14 +1,16 @@
 // Measures how much faster two threads are than one: `npm run -s bench:threads [ENGINE...]`.
 //
-// A machine seldom does twice as much on two cores: they share caches, memory and heat. So each
-// round runs one thread, two threads, and two processes that have nothing in common, and a loop
-// that only computes does the same. Each engine reads random keys, all of which its cache holds.
+// Two cores rarely double the throughput, because they share caches, memory and a thermal budget.
+// For reference, each round therefore runs one thread, two threads and two independent processes,
+// and a pure CPU loop is measured in the same way. Each engine reads random keys, all of which fit
+// in its cache.
 //
-//  1. Two processes per subject open it, and fill it. Each then runs when it is asked to.
-//  2. The rounds take turns, so that a machine whose speed changes affects all columns alike. The
-//     first does not count.
-//  3. The medians of the rounds are printed. CPU time per operation tells also on a busy machine
-//     whether threads get in each other's way.
+//  1. For each subject (an engine or the loop), two processes open and fill their own instance.
+//     Each then runs on request.
+//  2. Every round runs all three configurations, so that drift in the machine's speed affects all
+//     columns equally. The first round is a warm-up.
+//  3. The medians over the rounds are printed. CPU time per operation reveals contention between
+//     threads even on a busy machine.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
@@ -38,7 +40,7 @@ interface Speed {
 }
 
 interface Subject {
-  /** Runs all operations on so many threads. */
+  /** Runs all operations on the given number of threads. */
   run(threads: number): Promise<unknown>;
   close(): Promise<void>;
 }
@@ -80,7 +82,7 @@ async function openEngine(name: string, dir: string): Promise<Subject> {
   };
 }
 
-/** Uses neither memory nor anything else that cores share. */
+/** A pure CPU loop, which uses neither memory nor any other resource that cores share. */
 function compute(operations: number): number {
   let x = 1;
   for (let i = 0; i < operations * 100; i++) x = (Math.imul(x, 1_664_525) + 1_013_904_223) | 0;
@@ -129,7 +131,10 @@ function medianOf(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
-/** One thread, two threads and two processes, in operations per second and CPU time of each. */
+/**
+ * Returns the CPU time per operation of one thread, two threads and two processes, and the
+ * speed-ups of the last two over one thread.
+ */
 async function measure(name: string, dir: string) {
   const children: ChildProcess[] = [];
   for (const folder of ["a", "b"]) {
@@ -165,12 +170,12 @@ async function main(engines: readonly string[]): Promise<void> {
   console.log(
     cells([
       "",
-      "CPU per op: 1",
+      "CPU/op 1 thr.",
       "2 threads",
       "2 processes",
-      "2 threads / 1",
-      "processes / 1",
-      "of the loop",
+      "thread gain",
+      "process gain",
+      "gain vs loop",
     ]),
   );
   try {

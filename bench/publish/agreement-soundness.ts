@@ -1,4 +1,5 @@
-// Checks the comparison of a repeat with its original against the rows of the repeat.
+// A result that repeats a published experiment stores a comparison with the original result. This
+// module checks that comparison against the repeat's own rows.
 
 import {
   AGREEMENT_CLAIM,
@@ -11,16 +12,19 @@ import { findMetric } from "../../reports/analysis/metrics.ts";
 import { digestOf } from "../../reports/model/digest.ts";
 import type { Result } from "../../reports/model/result.ts";
 
-/** Published values have five digits. */
+/** Relative tolerance: published values are rounded to five significant digits. */
 const ROUNDING = 1e-3;
 
-/** Returns a sentence for each contradiction. */
+/** Returns one message per inconsistency. */
 export function checkAgreement(result: Result): string[] {
   const { agreement, claims = [] } = result;
   if (agreement === undefined) return [];
   const { method, outcome, counts, pairs, sets } = agreement;
   if (method !== METHOD_VERSION) {
-    return [`it was compared with its original by an unknown method (${method}): update ringbench`];
+    return [
+      "it was compared with the original result by an unknown method " +
+        `version (${method}): update ringbench`,
+    ];
   }
   const groups = comparisonSets([result], subjectsOf([result], [""])).flatMap((set) => set.groups);
   const problems = sets.flatMap(({ title, metric, entries }) => {
@@ -33,16 +37,20 @@ export function checkAgreement(result: Result): string[] {
     };
     return entries
       .filter(({ name, now = [] }) => !now.every((run) => isMeasured(name, run)))
-      .map(({ name }) => `it compares values of ${name} in ${title} that are in none of its rows`);
+      .map(({ name }) => `the compared values of ${name} in ${title} do not appear in its rows`);
   });
-  // `report --claims` replaces all claims, and so removes this one.
+  // The claim may be missing, because `report --claims` replaces all claims.
   const claim = claims.find((each) => each.claim === AGREEMENT_CLAIM);
   if (claim !== undefined && claim.verdict !== (outcome && CLAIM_VERDICT_BY_OUTCOME[outcome])) {
-    problems.push(`the claim "${AGREEMENT_CLAIM}" does not have the outcome of its pairs`);
+    problems.push(
+      `the verdict of the claim "${AGREEMENT_CLAIM}" does not match the pairwise comparisons`,
+    );
   }
   const { undecided: _, ...expected } = comparePairs(sets);
   if (digestOf({ outcome, counts, pairs }) !== digestOf(expected)) {
-    problems.push("its comparison with the original does not follow from the values in it");
+    problems.push(
+      "its comparison with the original result does not follow from the compared values",
+    );
   }
   return problems;
 }

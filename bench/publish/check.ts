@@ -1,4 +1,4 @@
-// `publish --check`: what is wrong with a contribution, and what it lacks.
+// `publish --check`: reports the errors in a contributed result, and any missing information.
 
 import { addressOf } from "../../reports/analysis/address.ts";
 import { publishedText } from "../../reports/files/published-text.ts";
@@ -11,7 +11,7 @@ import { readInput } from "../system/input-file.ts";
 import { fileProblems, type Site } from "./site.ts";
 import { contradictionsOf, gapsOf, whyNotRepeated } from "./soundness.ts";
 
-/** A result as a command has written it, or as a site has it. */
+/** A result file, either as written by a benchmark command or in its published form. */
 export interface Contribution extends Partial<Published> {
   readonly result: Result;
   readonly file: string;
@@ -25,7 +25,7 @@ export function readContribution(file: string): Contribution {
   return { file, text, result: parseResult(text, file) };
 }
 
-/** Reasons to refuse it. Throws ReportError for a damaged histogram. */
+/** Returns the reasons to reject a contribution. Throws ReportError for a corrupt histogram. */
 export function problemsOf(contribution: Contribution, site: Site | undefined): string[] {
   const { file, result, publisher, isSealed = true } = contribution;
   const licence = site?.settings.licence;
@@ -36,14 +36,14 @@ export function problemsOf(contribution: Contribution, site: Site | undefined): 
     ...(publisher === undefined ? [] : fileProblems(file, { result, publisher, isSealed })),
     ...(publisher === undefined || licence === undefined || publisher.licence === licence
       ? []
-      : [`its data are under ${publisher.licence}, and the site takes ${licence}`]),
+      : [`its data is licensed under ${publisher.licence}, but the site requires ${licence}`]),
     ...(there === undefined || isSameRun(result, there.result)
       ? []
-      : [`the site has this run as ${addressOf(result)}, with other figures`]),
+      : [`the site already has this run as ${addressOf(result)}, with different values`]),
   ];
 }
 
-/** Whether two results have the same figures, as far as every site keeps them. */
+/** Whether two results have the same values in the fields that every site retains. */
 export function isSameRun(left: Result, right: Result): boolean {
   const [ours, theirs] = [left, right].map((result) => {
     const text = publishedText(result, { makerOf: [], licence: "" });
@@ -77,7 +77,7 @@ export function check(file: string, site: Site | undefined): Checked {
   }
 }
 
-/** Nothing if the notices of the site are sound. */
+/** Returns a failed check if the site's notices are invalid, and otherwise an empty array. */
 export function checkNotices(site: Site | undefined): Checked[] {
   try {
     site?.notices();

@@ -1,4 +1,4 @@
-// Whether the answer of `choose` in a result follows from its rows.
+// Checks that the recommendation of `choose` in a result follows from the result's rows.
 
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { SETTLED_OPS_PER_SEC } from "../../reports/analysis/metrics.ts";
@@ -13,7 +13,7 @@ import { order } from "../methods/choose/ordering.ts";
 import { rateOf } from "../methods/choose/trial-metrics.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
 
-/** Published figures have five digits. */
+/** Relative tolerance: published values are rounded to five significant digits. */
 const ROUNDING = 1e-3;
 
 type Rates = ReadonlyMap<string, readonly number[]>;
@@ -22,14 +22,16 @@ export function choiceContradictions(name: string, choice: Choice, rows: readonl
   const own = rows.filter((row) => {
     return row.benchmark === name && (!row.cluster || row.target === "store");
   });
-  return findContradictions(choice, own).map((text) => `the answer for ${name}: ${text}`);
+  return findContradictions(choice, own).map((text) => `the recommendation for ${name}: ${text}`);
 }
 
 function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
   const { method = 1 } = choice;
   if (method > METHOD_VERSION) {
-    const known = `this release knows those up to ${METHOD_VERSION}`;
-    return [`it was decided by method ${method}, and ${known}: update ringbench to check it`];
+    const known = `this release supports versions up to ${METHOD_VERSION}`;
+    return [
+      `it was computed by method version ${method}, but ${known}: update ringbench to check it`,
+    ];
   }
   const byEngine = Map.groupBy(rows, ({ engine }) => engine);
   const measured = choice.rows.filter(({ opsPerSec }) => opsPerSec !== undefined);
@@ -39,13 +41,15 @@ function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
   const found = measured.flatMap(({ engine, opsPerSec }) => {
     const rates = samples.get(engine)!;
     if (rates.length !== choice.starts || rates.length < 2) {
-      return [`${engine} has ${rates.length} rows of ${choice.starts} starts`];
+      return [`${engine} has ${rates.length} rows for ${choice.starts} trials`];
     }
     const problem = method > 1 && findProblem(byEngine.get(engine)!, SETTLED_OPS_PER_SEC);
-    if (problem) return [`${engine} is ranked, but its rows may not be used: ${problem.reason}`];
+    if (problem) return [`${engine} is ranked, but its rows cannot be used: ${problem.reason}`];
     if (Math.abs(opsPerSec! / geometricMean(rates) - 1) <= ROUNDING) return [];
     const byRows = Math.round(geometricMean(rates));
-    return [`${engine} has ${opsPerSec} operations a second, but ${byRows} by its rows`];
+    return [
+      `${engine} is listed with ${opsPerSec} operations per second, but its rows give ${byRows}`,
+    ];
   });
   return found.length > 0 ? found : orderContradictions(choice, samples);
 }
@@ -56,7 +60,11 @@ function orderAgain({ method = 1 }: Choice, samples: Rates): Pick<Choice, "pairs
   return order(new Map(byStart), ERROR);
 }
 
-/** A result does not say which part of the allowed error it has used. It may not need more. */
+/**
+ * Recomputes the ranking, and compares the stored ranking with it. A result does not record how
+ * much of the allowed error probability it used, so the check assumes all of it: the stored
+ * conclusions may be weaker than the recomputed ones, but not stronger.
+ */
 function orderContradictions(choice: Choice, samples: Rates): string[] {
   const { pairs, equal, undecided, rows, answer } = choice;
   const most = orderAgain(choice, samples);
@@ -66,16 +74,25 @@ function orderContradictions(choice: Choice, samples: Rates): string[] {
       return [`its rows do not show that ${faster} is faster than ${slower}`];
     if (Math.abs(ratio / known.ratio - 1) > ROUNDING) {
       return [
-        `${faster} is ${ratio} times ${slower}, but ${formatDigits(known.ratio)} by the rows`,
+        `${faster} is listed as ${ratio} times as fast as ${slower}, but the rows give ` +
+          `${formatDigits(known.ratio)}`,
       ];
     }
     const isNarrow = (100 + least) / (100 + known.ciPercent[0]) > 1 + ROUNDING;
-    return isNarrow ? [`the lead of ${faster} over ${slower} is surer than its rows allow`] : [];
+    return isNarrow
+      ? [
+          `the confidence interval for the lead of ${faster} over ` +
+            `${slower} is narrower than its rows allow`,
+        ]
+      : [];
   });
   for (const { ahead, behind, ratio } of choice.inconclusive ?? []) {
     const [a, b] = [ahead, behind].map((name) => geometricMean(samples.get(name) ?? []));
     if (Math.abs(ratio / (a! / b!) - 1) <= ROUNDING) continue;
-    found.push(`${ahead} is ${ratio} times ${behind}, but ${formatDigits(a! / b!)} by the rows`);
+    found.push(
+      `${ahead} is listed as ${ratio} times as fast as ${behind}, but the rows give ` +
+        `${formatDigits(a! / b!)}`,
+    );
   }
   for (const [first, second] of equal) {
     if (most.equal.some((names) => names.includes(first) && names.includes(second))) continue;
@@ -83,10 +100,10 @@ function orderContradictions(choice: Choice, samples: Rates): string[] {
   }
   const count = pairs.length + equal.length + undecided.length;
   const all = (samples.size * (samples.size - 1)) / 2;
-  if (count !== all) found.push(`it has ${count} of the ${all} pairs of its stores`);
+  if (count !== all) found.push(`it compares ${count} pairs of stores, expected ${all}`);
   const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
   const [told, expected] = [answer, answerOf(sorted, choice, [])].map(({ engines }) => {
     return engines.join(" or ") || "none";
   });
-  return told === expected ? found : [...found, `it is ${told}, but ${expected} by its rows`];
+  return told === expected ? found : [...found, `it names ${told}, but its rows give ${expected}`];
 }

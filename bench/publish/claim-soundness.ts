@@ -1,5 +1,6 @@
-// Checks that the stored verdicts of claims follow from the rows, each by the version of the method
-// that gave it. A stricter method would otherwise make every older site unsound.
+// Checks that the stored verdicts of claims follow from the rows. Each claim is re-evaluated with
+// the method version that produced its verdict; otherwise a stricter method would invalidate every
+// older site.
 
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import type { ClaimCase, JudgedClaim } from "../../reports/model/claims.ts";
@@ -10,7 +11,7 @@ import { judgeStored } from "../methods/claims/evaluate.ts";
 import { judgeClaims, NO_PARTNER } from "../methods/claims/judge.ts";
 import { judgeByMethod1 } from "./method-1/claims.ts";
 
-/** Returns a sentence for each claim that its rows contradict. */
+/** Returns one message for each claim that the result's rows contradict. */
 export function findClaimContradictions({ claims = [], rows }: Result): string[] {
   return [...Map.groupBy(claims, ({ method = 1 }) => method)].flatMap(([method, stored]) => {
     if (method > METHOD_VERSION) {
@@ -22,7 +23,8 @@ export function findClaimContradictions({ claims = [], rows }: Result): string[]
     });
     return stored.flatMap((claim, i) => {
       const { outcome, isNarrower } = again[i] ?? {};
-      // A narrower interval decides all that a wider one does, and more.
+      // A narrower confidence interval may decide a claim that the original interval left
+      // undecided, which is not a contradiction.
       if (outcome === undefined || (isNarrower && claim.verdict === "undecided")) return [];
       const problem = findContradiction(claim, outcome);
       return problem === undefined ? [] : [`the claim "${claim.claim}" ${problem}`];
@@ -30,15 +32,21 @@ export function findClaimContradictions({ claims = [], rows }: Result): string[]
   });
 }
 
-/** A published result lacks some metrics, and the plan that says which runs belong together. */
+/** A published result omits some metrics, and the plan that defines which runs are paired. */
 function isMissingData(reason: string): boolean {
   return [NOT_PREDICTED, NO_PARTNER].includes(reason) || reason.startsWith(NO_METRIC);
 }
 
-/** Published rows have five digits, and the counts of a share may be small. */
+/**
+ * Relative tolerance: published rows have five significant digits, and a fraction may be computed
+ * from small counts.
+ */
 const TOLERANCE = 0.01;
 
-/** @param cases the first has the verdict of the claim; rounding may change which is the worst */
+/**
+ * @param cases the re-evaluated claim, followed by its individual cases. The stored value may match
+ *        any case with the same verdict, because rounding can change which case is the worst.
+ */
 function findContradiction(stored: JudgedClaim, cases: readonly ClaimCase[]): string | undefined {
   const { verdict } = cases[0]!;
   const values = cases.filter((each) => each.verdict === verdict).map(({ measured }) => measured);
@@ -46,14 +54,16 @@ function findContradiction(stored: JudgedClaim, cases: readonly ClaimCase[]): st
     const { reason } = cases[0]!;
     const isRejected = verdict === "undecided" && reason !== undefined && !isMissingData(reason);
     const isWrong = isRejected && stored.verdict !== "undecided";
-    return isWrong ? `${stored.verdict}, but its rows cannot be used: ${reason}` : undefined;
+    return isWrong
+      ? `has the verdict "${stored.verdict}", but its rows cannot be used: ${reason}`
+      : undefined;
   }
   const { measured } = stored;
   const isNear = (value: number) => Math.abs(measured! - value) <= TOLERANCE * Math.abs(value);
   if (measured !== undefined && !values.some((value) => isNear(value!))) {
-    return `has measured ${measured}, but its rows give ${formatDigits(values[0]!)}`;
+    return `has the measured value ${measured}, but its rows give ${formatDigits(values[0]!)}`;
   }
   const isModest = stored.verdict === "undecided" && verdict === "holds";
   if (isModest || stored.verdict === verdict) return undefined;
-  return `${stored.verdict}, but by its rows the verdict is: ${verdict}`;
+  return `has the verdict "${stored.verdict}", but its rows give "${verdict}"`;
 }

@@ -1,18 +1,18 @@
-// The folder of a site.
+// The directory of a results site. ADDRESS is the identifier of a result.
 //
-//   site.json                     its title, and the licence of its data
+//   site.json                     the site's title, and the licence of its data
 //   data/ADDRESS.json             a result (reports/model/published.ts)
-//   data/ADDRESS.notice.json      says that it is corrected or withdrawn
+//   data/ADDRESS.notice.json      marks that result as corrected or withdrawn
 //
 // All other files are built from these, and Git ignores them. So contributions never conflict.
 //
 // Invariants:
 //  I1. A file in data/ is written once, and never changed.
 //  I2. A build gives the same pages whatever was built before. `.built.json` only saves time: it
-//      has the summary of each result, and what each page was made from.
-//  I3. Only the holder of the lock writes, since a build removes the pages that it does not know.
+//      caches the summary of each result, and a digest of the inputs of each page.
+//  I3. Only the holder of the lock writes, since a build removes any page that it did not generate.
 //  I4. site.json is written before anything that a build replaces, so that an interrupted first
-//      build leaves a site.
+//      build still leaves a directory that is recognised as a site.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -63,24 +63,24 @@ const BUILT_NAMES = [
 ];
 
 interface Built {
-  /** The versions of ringbench and of its method, and the settings of the site. */
+  /** A digest of the ringbench version, the method version and the site's settings. */
   readonly by: string;
   readonly results: Record<string, { readonly stamp: string; readonly summary: Summary }>;
-  /** A digest of what each page shows, by its path. */
+  /** A digest of each page's inputs, by page path. */
   readonly pages: Record<string, string>;
 }
 
-/** Reasons to refuse a file of a site, beside what its result says of itself. */
+/**
+ * Returns the reasons to reject a published file, other than inconsistencies in the result itself.
+ */
 export function fileProblems(file: string, { result, isSealed }: Published): string[] {
   const address = addressOf(result);
   const isInSite = path.basename(path.dirname(path.resolve(file))) === "data";
   return [
-    ...(isSealed
-      ? []
-      : ["it does not match its checksum: it was changed after `publish` wrote it"]),
+    ...(isSealed ? [] : ["checksum mismatch: the file was modified after `publish` wrote it"]),
     ...(!isInSite || path.basename(file) === `${address}.json`
       ? []
-      : [`its name must be its address, ${address}.json`]),
+      : [`the file must be named after its address: ${address}.json`]),
   ];
 }
 
@@ -94,21 +94,26 @@ export class Site {
   readonly settings: SiteSettings;
   readonly isNew: boolean;
 
-  /** Writes nothing. Throws UsageError for a folder whose files a site would replace. */
+  /**
+   * Does not write anything. Throws UsageError if `dir` is not a site and a build would overwrite
+   * files in it.
+   */
   constructor(dir: string) {
     this.dir = dir;
-    // In this order, a site that another process is creating is never taken for foreign files (I4).
+    // Look for generated files first, and site.json second. A site that another process is creating
+    // is then never mistaken for unrelated files (I4).
     const taken = BUILT_NAMES.find((name) => this.#hasContent(name));
     this.isNew = !this.#has(SETTINGS);
     if (this.isNew && taken !== undefined) {
       throw new UsageError(
-        `--to ${dir} has ${taken}, and no ${SETTINGS}: name a site, or a new folder`,
+        `--to ${dir} contains ${taken} but no ${SETTINGS}: specify ` +
+          "an existing site or a new folder",
       );
     }
     this.settings = this.isNew ? NEW_SITE : this.#parse(SETTINGS, settingsSchema);
   }
 
-  /** The addresses of its results. */
+  /** Returns the addresses of all results on the site. */
   addresses(): string[] {
     const results = this.#dataFiles().filter((name) => !name.endsWith(NOTICE));
     return results.map((name) => path.basename(name, ".json"));
@@ -118,13 +123,18 @@ export class Site {
     return path.join(this.dir, dataPath(address));
   }
 
-  /** Undefined if the site has no such result. Throws ReportError for a damaged one. */
+  /**
+   * Returns undefined if the site has no such result. Throws ReportError if the result is corrupt.
+   */
   read(address: string): Published | undefined {
     const file = this.fileOf(address);
     return fs.existsSync(file) ? parsePublished(readInput(file), file) : undefined;
   }
 
-  /** The notices by address. Throws ReportError if one is damaged, or names no result. */
+  /**
+   * Returns the notices by address. Throws ReportError if a notice is corrupt or refers to a
+   * missing result.
+   */
   notices(): Map<string, Notice> {
     const names = this.#dataFiles().filter((name) => name.endsWith(NOTICE));
     const known = new Set(this.addresses());
@@ -154,19 +164,25 @@ export class Site {
   }
 
   #lock(): FolderLock {
-    // The folder ignores itself, since the .gitignore of an older site does not name it.
+    // The lock directory has its own .gitignore, because that of an older site does not list it.
     makeFolders(path.join(this.dir, LOCK_DIR));
     this.#write(`${LOCK_DIR}/.gitignore`, "*\n");
     try {
       return nodeFileSystem.lockSync(path.join(this.dir, LOCK_DIR));
     } catch (cause) {
       if (!(cause instanceof EngineError) || cause.code !== "ENGINE_LOCKED") throw cause;
-      const what = `another process is publishing to ${this.dir}, and nothing was published`;
-      throw new EngineError(cause.code, `${what}; run the command again when it has ended`);
+      const what = `another process is publishing to ${this.dir}, so nothing was published`;
+      throw new EngineError(
+        cause.code,
+        `${what}; run the command again when that process has finished`,
+      );
     }
   }
 
-  /** Call it within `update`, like `addNotice` and `build`. A result that is there stays (I1). */
+  /**
+   * Must be called within `update`, like `addNotice` and `build`. Never overwrites an existing
+   * result (I1).
+   */
   add(address: string, text: string): void {
     if (!this.#has(dataPath(address))) saveFile(this.fileOf(address), text);
   }
@@ -177,10 +193,10 @@ export class Site {
   }
 
   /**
-   * Writes the pages that have changed, and returns the number of results. Throws ReportError, and
-   * writes none, if a result is not sound.
+   * Writes the pages that have changed, and returns the number of results. If a result is invalid,
+   * throws ReportError before writing any page.
    *
-   * @param isWhole reads every result again
+   * @param isFullRebuild ignores the build cache, and reads every result again
    */
   build(isWhole: boolean, onProgress: (done: number, all: number) => void): number {
     const by = digestOf([ringbenchVersion(), METHOD_VERSION, this.settings]);
@@ -191,7 +207,8 @@ export class Site {
     const addresses = this.addresses();
     for (const [i, address] of addresses.entries()) {
       const { size, mtimeMs, ctimeMs } = fs.statSync(this.fileOf(address));
-      // The original of a repeat may be published after it.
+      // A repeat may be published before its original, so the stamp records whether the original is
+      // on the site.
       const makeStamp = ({ repeats }: Summary) => {
         return `${size} ${mtimeMs} ${ctimeMs} ${addresses.includes(repeats?.address ?? "")}`;
       };
@@ -241,7 +258,10 @@ export class Site {
     return { ...published, result: updateClaims(published.result) };
   }
 
-  /** Compares all pairs of an older repeat, which has compared each entry only with the slowest. */
+  /**
+   * Reads a result for rendering. Older repeats compared each entry only with the slowest one, so
+   * their pairwise comparison with the original is computed here.
+   */
   #readForPages(address: string, addresses: readonly string[]): Published {
     const published = this.#readSound(address);
     const { result } = published;
@@ -251,7 +271,9 @@ export class Site {
     return { ...published, result: { ...result, agreement } };
   }
 
-  /** Removes the pages of results that a branch of Git has taken away. */
+  /**
+   * Removes the pages of results that no longer exist, for example after switching Git branches.
+   */
   #removeOthers({ pages }: Built): void {
     for (const folder of ["r", "q"]) {
       const names = fs.readdirSync(path.join(this.dir, folder)).map((name) => `${folder}/${name}`);
@@ -304,7 +326,10 @@ export class Site {
     return fs.existsSync(path.join(this.dir, name));
   }
 
-  /** An empty folder has nothing to lose, and an earlier release may have left it at a Ctrl-C. */
+  /**
+   * An empty directory does not count: it holds no data, and an earlier release may have left it
+   * behind after Ctrl-C.
+   */
   #hasContent(name: string): boolean {
     const file = path.join(this.dir, name);
     return (
@@ -317,7 +342,10 @@ export class Site {
   }
 }
 
-/** All that the pages show of a result: its file, and what others say of it. */
+/**
+ * Returns a cache key for everything that the pages show about a result: its file, notice, repeats
+ * and copies.
+ */
 function stateOf({ address, notice, repeatedBy, copies }: Listed, { results }: Built): string {
   return `${results[address]!.stamp} ${JSON.stringify([notice, repeatedBy, copies])}`;
 }

@@ -1,7 +1,8 @@
-// What is wrong with a result that somebody wants to publish, and what it lacks.
+// Finds inconsistencies and missing information in a result before it is published.
 //
-// A result says most things twice: a rate follows from a count and a time, a percentile from a
-// histogram, a verdict from the rows. Whoever changes one of them leaves the other behind.
+// Most values in a result are redundant: a rate follows from a count and a duration, a percentile
+// from a histogram, and a verdict from the rows. Editing one of them makes it disagree with the
+// others.
 
 import {
   comparisonSets,
@@ -19,24 +20,28 @@ import { checkAgreement } from "./agreement-soundness.ts";
 import { choiceContradictions } from "./choice-soundness.ts";
 import { findClaimContradictions } from "./claim-soundness.ts";
 
-/** Published figures have five digits. */
+/** Relative tolerance: published values are rounded to five significant digits. */
 const ROUNDING = 1e-3;
 
 function differs(told: number, expected: number, share = ROUNDING): boolean {
   return !(Math.abs(told - expected) <= share * Math.abs(expected));
 }
 
-/** Reasons to refuse a result, each a sentence. Throws ReportError for a damaged histogram. */
+/**
+ * Returns one message per reason to reject a result. Throws ReportError for a corrupt histogram.
+ */
 export function contradictionsOf(result: Result): string[] {
   const { rows, choices = {}, startedAt, finishedAt } = result;
   if (result.kind === "sim")
-    return ["it is a test of guarantees by `sim`, which measures no store"];
+    return ["it is a correctness test by `sim`, not a measurement of a store"];
   const ofRows = rows.flatMap((row) => {
     return rowContradictions(row).map((text) => `${nameOf(row)}: ${text}`);
   });
   const isInOrder = Date.parse(startedAt) <= Date.parse(finishedAt);
   return [
-    ...(isInOrder ? [] : [`it cannot have begun at ${startedAt} and ended at ${finishedAt}`]),
+    ...(isInOrder
+      ? []
+      : [`its start time ${startedAt} and end time ${finishedAt} are invalid or out of order`]),
     ...(rows.length === 0 ? ["it has no rows: nothing was measured"] : []),
     ...ofRows,
     ...oddRows(result),
@@ -61,12 +66,12 @@ function rowContradictions(row: Row): string[] {
     found.push(`${succeeded} succeeded, but it has ${operations} operations and ${errors} errors`);
   }
   const checkRate = (name: string, told: number, ns: number): void => {
-    // Another program has printed its time with few digits.
+    // External programs print their elapsed time with few digits, so the tolerance is wider.
     const share = row.latencyBuckets === undefined && row.costs !== undefined ? ROUNDING : 0.02;
     const expected = ((succeeded ?? 0) * 1e9) / ns;
     if (succeeded === undefined || ns <= 0 || !differs(told, expected, share)) return;
     const done = `${succeeded} operations in ${formatDigits(ns / 1e9)} s`;
-    found.push(`${name} is ${told}, but ${done} are ${Math.round(expected)} a second`);
+    found.push(`${name} is ${told}, but ${done} is ${Math.round(expected)} per second`);
   };
   checkRate("opsPerSec", opsPerSec, elapsedNs);
   if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, elapsedNs + settled.ms * 1e6);
@@ -74,7 +79,9 @@ function rowContradictions(row: Row): string[] {
   if (typeof told === "number" && typeof put === "number" && bytesWritten instanceof Object) {
     const expected = sum(Object.values(bytesWritten)) / put;
     if (differs(told, expected)) {
-      found.push(`writeAmplification is ${told}, but ${formatDigits(expected)} by its bytes`);
+      found.push(
+        `writeAmplification is ${told}, but the byte counts give ${formatDigits(expected)}`,
+      );
     }
   }
   return [...found, ...totalContradictions(row), ...operationContradictions(row)];
@@ -83,7 +90,8 @@ function rowContradictions(row: Row): string[] {
 function totalContradictions(row: Row): string[] {
   const { latencyNs, latencyHistogram, errors, perOperation } = row;
   if (latencyNs === undefined) return [];
-  // The total has whole read-modify-writes, and the histograms of operations have their parts.
+  // The total counts a read-modify-write as one operation, whereas the per-operation histograms
+  // also record its read and its write.
   const hasParts = perOperation.some(({ operation }) => operation === "READ-MODIFY-WRITE");
   const isRecorded = latencyHistogram !== undefined || (errors === 0 && !hasParts);
   const recorded = isRecorded ? rowHistogram(row, rowClock(row))?.summary() : undefined;
@@ -103,7 +111,7 @@ function operationContradictions(row: Row): string[] {
       const recorded = decodeHistogram(encoded, `${nameOf(row)}, ${name}`).summary();
       return latencyContradictions(name, told, recorded);
     });
-    const wrong = `${operation} has ${count} operations, and ${returned} outcomes`;
+    const wrong = `${operation} has ${count} operations, but ${returned} outcomes`;
     return isCounted ? ofClocks : [wrong, ...ofClocks];
   });
 }
@@ -124,7 +132,10 @@ function latencyContradictions(name: string, told: Latency, recorded?: Latency):
     const isOrdered = value >= 0 && (next === undefined || value <= told[next] * (1 + ROUNDING));
     return isOrdered
       ? []
-      : [`${name} ${figure} is ${value} ns, and ${next} ${told[next ?? figure]} ns`];
+      : [
+          `${name} percentiles are negative or out of order: ${figure} is ${value} ns, ` +
+            `${next} is ${told[next ?? figure]} ns`,
+        ];
   });
 }
 
@@ -137,7 +148,8 @@ function unequalSettings({ rows, choices = {}, config }: Result): string[] {
   const unequal = [...together.values()].flatMap(([first, ...others]) => {
     const isRanked = Object.hasOwn(choices, first!.benchmark);
     const odd = others.find((row) => {
-      // Without factors, rows of the same number are different runs of a list.
+      // If rows have no factors, rows with the same run number come from different entries of a
+      // list of runs, and are not repetitions.
       const isRepeat =
         isRanked || (row.run !== first!.run && others.every(({ run }) => run !== first!.run));
       return isRepeat && conditionsKey(row) !== conditionsKey(first!);
@@ -145,19 +157,25 @@ function unequalSettings({ rows, choices = {}, config }: Result): string[] {
     if (odd === undefined) return [];
     const [ours, theirs] = [conditionsOf(odd), conditionsOf(first!)];
     const only = (a: string[], b: string[]) => a.filter((text) => !b.includes(text)).join(", ");
-    const [has, other] = [only(ours, theirs) || "other settings", only(theirs, ours) || "not"];
-    return [`unequal settings: ${nameOf(odd)} has ${has}, and ${nameOf(first!)} ${other}`];
+    const [has, other] = [only(ours, theirs) || "other settings", only(theirs, ours)];
+    return [
+      `unequal settings: ${nameOf(odd)} has ${has}, but ${nameOf(first!)} ` +
+        `${other === "" ? "does not" : `has ${other}`}`,
+    ];
   });
   const { durability } = config;
   // `fillsync` is the benchmark that syncs each write, at any level.
   const asked = rows.filter((row) => !row.cluster && !row.target && row.benchmark !== "fillsync");
   const odd = asked.find((row) => row.durability !== durability);
   if (typeof durability !== "string" || odd === undefined) return unequal;
-  const wrong = `${nameOf(odd)} has durability ${odd.durability}, not ${durability} as asked`;
+  const wrong = `${nameOf(odd)} has durability ${odd.durability}, but ${durability} was requested`;
   return [...unequal, wrong];
 }
 
-/** Rows that stand twice, and one that has lost a count which the others have. */
+/**
+ * Finds duplicate rows, and rows that are missing `succeeded` although other rows of the same
+ * engine have it.
+ */
 function oddRows({ rows }: Result): string[] {
   const same = Map.groupBy(rows, (row) => {
     const { engine, run, cluster, factors, engineSettings } = row;
@@ -165,17 +183,20 @@ function oddRows({ rows }: Result): string[] {
   });
   const twice = [...same.values()].flatMap(([first, second]) => {
     return second !== undefined && first!.opsPerSec === second.opsPerSec && second.operations > 0
-      ? [`${nameOf(second)} stands twice`]
+      ? [`${nameOf(second)} appears twice`]
       : [];
   });
   const uncounted = rows.filter(({ engine, succeeded, failure }) => {
     const hasOthers = rows.some((row) => row.engine === engine && row.succeeded !== undefined);
     return succeeded === undefined && failure === undefined && hasOthers;
   });
-  return [...twice, ...uncounted.map((row) => `${nameOf(row)} does not say how many succeeded`)];
+  return [
+    ...twice,
+    ...uncounted.map((row) => `${nameOf(row)} is missing the number of successful operations`),
+  ];
 }
 
-/** The gaps of a result, each a sentence with its cure. None of them is refused. */
+/** Lists what a result is missing, each item with advice. These gaps do not prevent publishing. */
 export function gapsOf(result: Result, publisher: Publisher | undefined): string[] {
   const { experiment, partial, environment } = result;
   const sets = comparisonSets([result], subjectsOf([result], [""]));
@@ -189,27 +210,37 @@ export function gapsOf(result: Result, publisher: Publisher | undefined): string
     return some.length === sets.length ? "" : ` in ${some.map(({ title }) => title).join("; ")}`;
   };
   const gaps: readonly (readonly [boolean, string])[] = [
-    [publisher !== undefined && !publisher.by, "who measured it: publish it with --by NAME"],
-    [experiment === undefined, "its experiment, so nobody can repeat it: measure it again"],
+    [publisher !== undefined && !publisher.by, "the publisher's name: publish it with --by NAME"],
+    [
+      experiment === undefined,
+      "the experiment definition, which is required to repeat it: measure it again",
+    ],
     [unjudged.length > 0, `the verdict of the claim "${unjudged[0]}": run the experiment again`],
-    [partial, "the end of its runs, which were interrupted: let them finish"],
-    [few.length > 0, `${RANKING_RUNS_MIN} runs of each store${titlesOf(few)}: give --repeat`],
-    [alone.length > 0, `a second store at equal settings${titlesOf(alone)}: add one`],
-    [environment.gitDirty === true, "the code that ran, which no commit has: commit it first"],
+    [partial, "the rest of its runs, which were interrupted: let them finish"],
+    [few.length > 0, `${RANKING_RUNS_MIN} runs of each store${titlesOf(few)}: use --repeat`],
+    [alone.length > 0, `a second store with the same settings${titlesOf(alone)}: add one`],
+    [
+      environment.gitDirty === true,
+      "a commit of the code that ran, which had uncommitted changes: commit them first",
+    ],
   ];
   const doubts = environment.warnings.filter((text) => !text.includes("checkout"));
   return [
     ...gaps.flatMap(([isLacking, text]) => (isLacking ? [text] : [])),
-    ...doubts.map((text) => `a machine that is fit (${text}): see ringbench doctor`),
+    ...doubts.map((text) => `a machine suitable for benchmarking (${text}): see ringbench doctor`),
   ];
 }
 
-/** Why CI must not repeat it; undefined if it may. `run` refuses what a result conceals. */
+/**
+ * Returns the reason why CI must not repeat the experiment, or undefined if it may. If a result
+ * hides such a reason, `run` still rejects the experiment.
+ */
 export function whyNotRepeated({ experiment, modules = [], rows }: Result): string | undefined {
   if (experiment === undefined) return "it has no experiment";
   if (modules.length > 0) return `it runs code: ${modules.map(({ path }) => path).join(", ")}`;
   const hasCommands = rows.some(({ faults = [] }) => faults.some(({ kind }) => kind === "command"));
-  if (hasCommands || JSON.stringify(experiment).includes('"rival":')) return "it runs programs";
+  if (hasCommands || JSON.stringify(experiment).includes('"rival":'))
+    return "it runs external programs";
   const isElsewhere = rows.some(({ target }) => target === "store" || target === "remote");
-  return isElsewhere ? "it needs a database" : undefined;
+  return isElsewhere ? "it requires an external database" : undefined;
 }

@@ -1,8 +1,8 @@
 #!/bin/sh
-# Builds the rivals into a folder: `npm run -s rivals:build -- /tmp/rivals`. docs/rivals.md says more.
+# Builds the third-party stores of docs/rivals.md: `npm run -s rivals:build -- /tmp/rivals`.
 set -eu
 
-[ $# = 1 ] || { echo "name one folder: npm run -s rivals:build -- /tmp/rivals" >&2; exit 64; }
+[ $# = 1 ] || { echo "usage: npm run -s rivals:build -- OUTPUT_DIR" >&2; exit 64; }
 mkdir -p "$1"
 dir=$(cd "$1" && pwd)
 sources=$(cd "$(dirname "$0")" && pwd)
@@ -12,7 +12,7 @@ if [ -n "${ROCKSDB_LIB_DIR:-}" ]; then
   export ROCKSDB_LIB_DIR="$library"
 fi
 
-# Cargo reads .cargo/config.toml of the folder in which it is started.
+# Cargo reads .cargo/config.toml from its working directory.
 cd "$sources/rust"
 cargo rustc --release --locked --target-dir "$dir/target" --bin rival \
   ${RIVALS_WITHOUT_ROCKSDB:+--no-default-features} \
@@ -21,7 +21,7 @@ cp "$dir/target/release/rival" "$dir/rival"
 cd "$sources/pebble"
 go build -o "$dir/pebble" .
 
-echo "built; flags of \`ringbench engines\`:"
+echo "built; pass these flags to \`ringbench engines\`:"
 for engine in fjall redb lmdb-native rocksdb-native rocksdb-tuned; do
   "$dir/rival" --engine=$engine --version >/dev/null 2>&1 || continue
   echo "  --rival \"$dir/rival --engine=$engine\""

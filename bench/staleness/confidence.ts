@@ -1,4 +1,4 @@
-// Confidence intervals of a measured share, and of a percentile.
+// Confidence intervals for a measured proportion and for a percentile.
 
 /** Quantile of the normal distribution for a two-sided 95 % interval. */
 const Z = 1.959964;
@@ -22,8 +22,9 @@ export function wilson(count: number, total: number, z = Z): [number, number] {
 }
 
 /**
- * The percentiles of a sample of `total` values between which the true value at `percentile` is,
- * with 95 % confidence: each value is below that one with the same probability.
+ * Returns the two percentiles of a sample of `total` values that bracket the true value at
+ * `percentile` with 95 % confidence. The number of samples below the true value is binomially
+ * distributed, so Wilson's interval applies.
  */
 export function percentileRange(percentile: number, total: number): [number, number] {
   const [low, high] = wilson((percentile / 100) * total, total);

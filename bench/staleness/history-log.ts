@@ -1,9 +1,11 @@
-// Records operations and answers as checkers read them (cluster/checking/history.ts).
+// Records invocations and completions in the history format that the consistency checkers read
+// (cluster/checking/history.ts).
 //
 // Invariants:
-//  I1. After an operation with an unknown outcome, the client continues as another process.
-//  I2. Of each key there are all operations or none, since a checker judges keys one by one. If all
-//  keys would have to go, there are all operations of some keys up to one time.
+//  I1. After an operation with an unknown outcome, the client continues under a new process ID.
+//  I2. The log holds either all operations on a key or none, since checkers check each key
+//      separately. If dropping more keys would leave none, the log is instead truncated at one
+//      point in time.
 
 import type { HistoryEvent, HistoryFunction } from "../../cluster/checking/history.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -15,7 +17,7 @@ interface Asked {
   readonly value?: string;
 }
 
-/** Events that are kept of a run, and judged in some seconds. */
+/** The maximum number of events kept per run; this many can be checked in a few seconds. */
 export const EVENTS_MAX = 400_000;
 
 const HASH_MAX = 0xffff;
@@ -28,12 +30,12 @@ export class HistoryLog {
   readonly #processes = new Map<number, number>();
   readonly #open = new Map<number, Asked>();
   #lastProcess = -1;
-  /** Keys whose hash has these bits are left out. */
+  /** A bit mask: keys whose hash has any of these bits set are dropped. */
   #leftOut = 0;
-  /** Whether nothing more is added. */
+  /** Whether the log has been truncated, and accepts no more events. */
   #isFull = false;
 
-  /** @param eventsMax above it, the events of some keys are dropped */
+  /** @param eventsMax when the log exceeds this size, the events of some keys are dropped */
   constructor(clock: Clock, eventsMax = Number.POSITIVE_INFINITY) {
     this.#clock = clock;
     this.#eventsMax = eventsMax;
@@ -54,7 +56,7 @@ export class HistoryLog {
     else this.#begin(client, "put", key, nameOf(write));
   }
 
-  /** @param found for a read, the numbers of the writes whose values it found */
+  /** @param found for a read, the numbers of the writes whose values it returned */
   done(client: number, found?: readonly number[]): void {
     const asked = this.#end(client);
     if (asked === undefined) return;
@@ -65,13 +67,13 @@ export class HistoryLog {
     }
   }
 
-  /** The operation never happened. */
+  /** Records that the operation definitely did not take effect. */
   refused(client: number): void {
     const asked = this.#end(client);
     if (asked !== undefined) this.#add({ ...asked, type: "fail" });
   }
 
-  /** Implements I1. */
+  /** Records an unknown outcome, and retires the client's process ID (I1). */
   failed(client: number, error: string): void {
     const asked = this.#end(client);
     if (asked === undefined) return;
@@ -79,7 +81,10 @@ export class HistoryLog {
     this.#processes.delete(client);
   }
 
-  /** Drops half of the keys until no more events are left, or else the latest events. */
+  /**
+   * Repeatedly drops half of the keys until at most `eventsMax` events remain. If that is not
+   * possible, drops the latest events.
+   */
   keepAtMost(eventsMax: number): void {
     while (this.#events.length > eventsMax && !this.#isFull) {
       if (this.#dropKeys()) continue;
@@ -98,7 +103,9 @@ export class HistoryLog {
     this.#add({ ...asked, type: "invoke" });
   }
 
-  /** Undefined if the key is left out. */
+  /**
+   * Removes and returns the client's pending operation, or undefined if its key has been dropped.
+   */
   #end(client: number): Asked | undefined {
     const asked = this.#open.get(client);
     this.#open.delete(client);
@@ -112,7 +119,10 @@ export class HistoryLog {
     this.keepAtMost(this.#eventsMax);
   }
 
-  /** Implements I2. Returns false, and drops nothing, if no key would be left. */
+  /**
+   * Drops about half of the remaining keys (I2). Returns false, and drops nothing, if no key would
+   * remain.
+   */
   #dropKeys(): boolean {
     const before = this.#leftOut;
     if (before >= HASH_MAX) return false;
@@ -133,14 +143,17 @@ export class HistoryLog {
   }
 }
 
-/** Gives each value a unique name. */
+/** Returns a unique name for the value of a write. */
 function nameOf(write: number): string {
   return `w${write}`;
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Different for each key: one that is no text is told by its bytes. */
+/**
+ * Formats a key as text, or in hexadecimal if it is not printable UTF-8, so that keys stay
+ * distinct.
+ */
 export function textOfKey(key: Uint8Array): string {
   const text = decoder.decode(key);
   return /[\p{Cc}\ufffd]/u.test(text) ? `0x${Buffer.from(key).toString("hex")}` : text;

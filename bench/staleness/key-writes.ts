@@ -1,36 +1,43 @@
-// All writes of one key during a run: which replaced which, and when they were acknowledged.
+// Tracks the writes to one key during a run: which write superseded which, and when each was
+// acknowledged.
 //
-// Each write knows its past: all writes that it has replaced, directly or through others. So it can
-// be told whether a value follows from a write, however many writes lie between them.
+// Each write stores its causal past: all writes that it supersedes, directly or transitively. That
+// makes it possible to decide whether a value descends from a write, however many writes lie
+// between them.
 //
 // Invariants:
-//  I1. A write that has replaced another one has the past of that one in its own.
-//  I2. All writes are tracked that a read may find without being stale, among them the newest.
+//  I1. The past of a write includes the past of every write that it supersedes.
+//  I2. Every write that a read may return without being stale is tracked, including the newest
+//      writes.
 
 import { getUint32 } from "../../cluster/wire/bytes.ts";
 
-/** Writes by their `order`: the first and the last of each row without a gap, ascending. */
+/**
+ * A set of writes, as sorted inclusive ranges of their `order`: [first, last, first, last, ...].
+ */
 type Orders = readonly number[];
 
-/** A write, from the time it is sent. */
+/** A write, tracked from the time it is sent. */
 export class VersionedWrite {
   /** Sequence number over all writes of a run, from 1. */
   readonly number: number;
   readonly client: number;
   /** Whether the write is based on a read, instead of being unconditional. */
   readonly isUpdate: boolean;
-  /** Whether nothing but its number is known. */
+  /** Whether this is a placeholder for an untracked write, of which only the number is known. */
   readonly isOld: boolean;
-  /** The writes that this one has replaced. */
+  /** The writes that this write supersedes. */
   past: Orders = [];
-  /** Counts those of its key that others have replaced, from 1; 0 until then. */
+  /**
+   * A 1-based index per key, assigned when another write first supersedes this one; 0 until then.
+   */
   order = 0;
   startNs = 0;
   ackedNs = Number.POSITIVE_INFINITY;
-  /** When it had been acknowledged, and so had one that replaced it. */
+  /** The time at which both this write and a write that supersedes it had been acknowledged. */
   replacedNs = Number.POSITIVE_INFINITY;
   isDelete = false;
-  /** Whether the read that it is based on found the key deleted. */
+  /** Whether the read that this write is based on found the key deleted. */
   hasFoundNothing = false;
   isMissed = false;
   isLost = false;
@@ -42,45 +49,48 @@ export class VersionedWrite {
     this.isOld = isOld;
   }
 
-  /** Whether the other write replaced this one, directly or indirectly. */
+  /** Whether `other` supersedes this write, directly or transitively. */
   isBefore(other: VersionedWrite): boolean {
     if (this.isOld || other.isOld) return this.number < other.number;
     return includes(other.past, this.order);
   }
 }
 
-/** Whether one of the others is the write, or has replaced it. */
+/** Whether `by` contains the write itself, or a write that supersedes it. */
 export function isCovered(write: VersionedWrite, by: readonly VersionedWrite[]): boolean {
   return by.some((each) => each === write || write.isBefore(each));
 }
 
 export const NO_WRITES: readonly VersionedWrite[] = [];
-/** Stands for values from before the run. */
+/** A placeholder for values that were written before the run. */
 export const BEFORE = new VersionedWrite(0, -1, false, true);
 
-/** What the reads of a client have found of a key. */
+/** The writes that a client's earlier reads of a key have returned. */
 interface ReadBefore {
   readonly values: readonly VersionedWrite[];
-  /** If the last read found nothing, the deletes of which one may be the reason. */
+  /** If the last read returned no value, the deletes that could explain that. */
   readonly deletes: readonly VersionedWrite[];
 }
 
 export const NOTHING_READ: ReadBefore = { values: NO_WRITES, deletes: NO_WRITES };
 
-/** Number of tracked writes per key. Of older ones, only their numbers are told apart. */
+/** The number of writes tracked per key. Older writes are compared only by their numbers. */
 const KEPT = 64;
 
 export class KeyWrites {
   readonly key: Uint8Array;
-  /** Acknowledged writes that no acknowledged one has replaced. Changes create a new array. */
+  /**
+   * Acknowledged writes that no acknowledged write supersedes. The array is replaced, never
+   * mutated.
+   */
   newest: readonly VersionedWrite[] = [];
-  /** By client, its acknowledged writes that none of its later ones has replaced. */
+  /** For each client, its acknowledged writes that none of its own later writes supersedes. */
   readonly own = new Map<number, readonly VersionedWrite[]>();
   readonly read = new Map<number, ReadBefore>();
-  /** Numbers of the first and the last write that have begun. */
+  /** The numbers of the first and the last write that have started. */
   first = Number.POSITIVE_INFINITY;
   last = 0;
-  /** By number, in the order in which they began. */
+  /** The tracked writes by number, in the order in which they started. */
   readonly #tracked = new Map<number, VersionedWrite>();
   readonly #failed = new Map<number, VersionedWrite>();
   #lastOrder = 0;
@@ -91,7 +101,7 @@ export class KeyWrites {
     this.key = key;
   }
 
-  /** @param openSinceNs when the oldest operation that is open began */
+  /** @param openSinceNs the start time of the oldest operation that is still in flight */
   begin(write: VersionedWrite, replaced: readonly VersionedWrite[], openSinceNs: number): void {
     this.first = Math.min(this.first, write.number);
     this.last = write.number;
@@ -100,12 +110,12 @@ export class KeyWrites {
     this.#tracked.set(write.number, write);
     for (const [number, { startNs, replacedNs }] of this.#tracked) {
       if (this.#tracked.size <= KEPT || startNs >= openSinceNs) break;
-      // Implements I2: no read is open that began before it was replaced.
+      // I2: evict a write only if no in-flight read started before it was superseded.
       if (replacedNs < openSinceNs) this.#tracked.delete(number);
     }
   }
 
-  /** Implements I1. */
+  /** Adds the superseded writes and their pasts to the past of `write` (I1). */
   replace(write: VersionedWrite, replaced: readonly VersionedWrite[]): void {
     const known = replaced.filter(({ isOld }) => !isOld);
     for (const each of known) if (each.order === 0) each.order = ++this.#lastOrder;
@@ -117,7 +127,10 @@ export class KeyWrites {
     this.#tracked.delete(write.number);
   }
 
-  /** Keeps a write that failed, and may appear later, out of the limit for the others. */
+  /**
+   * Keeps a failed write, which may still take effect later, without counting it towards the limit
+   * of tracked writes.
+   */
   setAside(write: VersionedWrite): void {
     this.forget(write);
     this.#failed.set(write.number, write);
@@ -127,7 +140,7 @@ export class KeyWrites {
     write.ackedNs = nowNs;
     const own = this.own.get(write.client) ?? NO_WRITES;
     this.own.set(write.client, [...own.filter((each) => !each.isBefore(write)), write]);
-    // Another client may have read and replaced it before.
+    // Another client may already have read and superseded this write before its acknowledgement.
     const all = [...this.newest, write];
     this.newest = all.filter((each) => !all.some((other) => each.isBefore(other)));
     for (const each of all) if (!this.newest.includes(each)) each.replacedNs = nowNs;
@@ -141,7 +154,10 @@ export class KeyWrites {
     return this.#hasDeletes ? this.known().filter(({ isDelete }) => isDelete) : NO_WRITES;
   }
 
-  /** Writes of the returned values; without any, the deletes of which one has left nothing. */
+  /**
+   * Returns the writes that produced these values. If there are no values, returns the deletes that
+   * could explain that.
+   */
   found(values: readonly Uint8Array[]): readonly VersionedWrite[] {
     if (values.length > 0) return values.map((value) => this.#find(stampOf(value)));
     const deletes = this.deletes();
@@ -157,7 +173,7 @@ export class KeyWrites {
 }
 
 function includes(orders: Orders, order: number): boolean {
-  // Most questions are about late writes.
+  // Search from the end, because most queries are about recent writes.
   for (let i = orders.length - 2; i >= 0; i -= 2) {
     if (order >= orders[i]!) return order <= orders[i + 1]!;
   }
@@ -177,13 +193,13 @@ function unionOf(all: readonly Orders[]): Orders {
   return union;
 }
 
-/** Distinguishes stamped values from others, which workloads make of printable characters. */
+/** Distinguishes stamped values from unstamped ones, which consist of printable characters. */
 const MARK = 0x0072696e;
 const STAMP_BYTES = 8;
 
 /**
- * Appends the number of a write to its value, which later identifies the write. @param number 1 to
- * 2^32 - 1.
+ * Appends the number of a write to its value, so that a read can later identify the write.
+ * @param number from 1 to 2^32 - 1
  */
 export function stamped(value: Uint8Array, number: number): Uint8Array {
   const bytes = new Uint8Array(value.length + STAMP_BYTES);
@@ -194,14 +210,16 @@ export function stamped(value: Uint8Array, number: number): Uint8Array {
   return bytes;
 }
 
-/** The number of the write; 0 for a value from before the run. */
+/** Returns the write number in a value's stamp, or 0 for an unstamped value. */
 function stampOf(value: Uint8Array): number {
   if (value.length < STAMP_BYTES) return 0;
   const at = value.length - STAMP_BYTES;
   return getUint32(value, at) === MARK ? getUint32(value, at + 4) : 0;
 }
 
-/** Values of earlier runs, and without a number, are of no write that we know. */
+/**
+ * Returns the write numbers of the values, ignoring unstamped values and those from earlier runs.
+ */
 export function numbersOf(values: readonly Uint8Array[], writes: KeyWrites | undefined): number[] {
   if (writes === undefined) return [];
   const { first, last } = writes;

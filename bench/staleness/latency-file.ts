@@ -1,4 +1,4 @@
-// Reads measured latencies from a text file with a table of quantiles for each leg.
+// Reads measured latencies from a CSV file with a table of quantiles for each leg of a request.
 //
 //     # milliseconds; from a run of three nodes
 //     leg,quantile,latencyMs
@@ -23,7 +23,7 @@ const HEAD = "leg,quantile,latencyMs";
 const LEGS = ["W", "A", "R", "S", "WA", "RS"] as const;
 type LegName = (typeof LEGS)[number];
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
-/** A number with one separator, which may be a decimal sign or a thousands separator. */
+/** A number such as "1,234", whose separator could be a decimal or a thousands separator. */
 const GROUPED = /^([1-9]\d{0,2})([.,])(\d{3})$/;
 /** About 12 days; larger values must be in another unit. */
 const LATENCY_MAX_MS = 1e9;
@@ -33,7 +33,7 @@ export class LatencyFileError extends Error {
   /** 1-based line number. */
   readonly line: number;
 
-  /** @param message problem and remedy in one line. */
+  /** @param message the problem and how to fix it, in one line. */
   constructor(line: number, message: string) {
     super(`line ${line}: ${message}`);
     this.name = "LatencyFileError";
@@ -63,7 +63,7 @@ export function readLatencies(text: string): LatencyModel {
     rows.push({ leg: leg!, quantile: quantile!, latencyMs: latencyMs!, line });
   });
   if (read === undefined) {
-    throw new LatencyFileError(1, `the file is empty: put "${HEAD}" and rows into it`);
+    throw new LatencyFileError(1, `the file is empty: add the header "${HEAD}" and rows`);
   }
   const tables = new Map<LegName, Table>();
   const signs = decimalSigns(rows, read.delimiter);
@@ -84,8 +84,8 @@ function modelOf(tables: ReadonlyMap<LegName, Table>, lastLine: number): Latency
 }
 
 /**
- * The decimal signs that the numbers of a file show: "0,5" proves a comma, "1.234" may be either.
- * Between commas the sign is a point unless the numbers show otherwise.
+ * Returns the decimal separators that the file uses unambiguously: "0,5" implies a decimal comma,
+ * whereas "1.234" is ambiguous. A comma-separated file defaults to a decimal point.
  */
 function decimalSigns(rows: readonly LatencyRow[], delimiter: string): ReadonlySet<string> {
   const signs = new Set<string>();
@@ -102,36 +102,46 @@ function addRow(tables: Map<LegName, Table>, row: LatencyRow, signs: ReadonlySet
   const leg = LEGS.find((name) => name === row.leg);
   if (leg === undefined) {
     const fault = row.leg === "" ? "the leg is missing" : `unknown leg ${quoted(row.leg)}`;
-    throw new LatencyFileError(line, `${fault}: write one of ${LEGS.join(", ")}`);
+    throw new LatencyFileError(line, `${fault}: expected one of ${LEGS.join(", ")}`);
   }
   const inMs = `milliseconds from 0 to ${LATENCY_MAX_MS}`;
-  const quantile = numberOf("quantile", row, 1, "a share from 0 to 1", signs);
+  const quantile = numberOf("quantile", row, 1, "a fraction from 0 to 1", signs);
   const latencyMs = numberOf("latencyMs", row, LATENCY_MAX_MS, inMs, signs);
   const table = tables.get(leg);
   if (table === undefined) {
     if (quantile !== 0) {
       const fault = `leg ${leg} begins at quantile ${quantile}`;
-      throw new LatencyFileError(line, `${fault}: put its least latency above, at quantile 0`);
+      throw new LatencyFileError(line, `${fault}: add its minimum latency first, at quantile 0`);
     }
     tables.set(leg, { quantiles: [quantile], latenciesMs: [latencyMs], lastLine: line });
     return;
   }
   const quantileBefore = table.quantiles.at(-1)!;
   if (quantile <= quantileBefore) {
-    const fault = `quantile ${quantile} of leg ${leg} is not above the ${quantileBefore} before it`;
-    throw new LatencyFileError(line, `${fault}: sort the rows of a leg, each quantile once`);
+    const fault =
+      `quantile ${quantile} of leg ${leg} is not greater than the ` +
+      `previous quantile, ${quantileBefore}`;
+    throw new LatencyFileError(
+      line,
+      `${fault}: sort the rows of each leg by quantile, without duplicates`,
+    );
   }
   const latencyBefore = table.latenciesMs.at(-1)!;
   if (latencyMs < latencyBefore) {
-    const fault = `latencyMs ${latencyMs} of leg ${leg} is below the ${latencyBefore} before it`;
-    throw new LatencyFileError(line, `${fault}: sort them, a higher quantile is no faster`);
+    const fault =
+      `latencyMs ${latencyMs} of leg ${leg} is less than the ` +
+      `previous latency, ${latencyBefore}`;
+    throw new LatencyFileError(
+      line,
+      `${fault}: latencies must not decrease as the quantile increases`,
+    );
   }
   table.quantiles.push(quantile);
   table.latenciesMs.push(latencyMs);
   table.lastLine = line;
 }
 
-/** @param takes describes the valid values, 0 to `max` inclusive. */
+/** @param expected describes the valid values, 0 to `max` inclusive. */
 function numberOf(
   column: "quantile" | "latencyMs",
   { [column]: cell, line }: LatencyRow,
@@ -139,22 +149,25 @@ function numberOf(
   takes: string,
   signs: ReadonlySet<string>,
 ): number {
-  if (cell === "") throw new LatencyFileError(line, `${column} is missing: write ${takes}`);
+  if (cell === "") throw new LatencyFileError(line, `${column} is missing: expected ${takes}`);
   const [, whole, sign, rest] = GROUPED.exec(cell) ?? [];
   if (sign !== undefined && !(signs.size === 1 && signs.has(sign))) {
-    const fault = `${column} ${quoted(cell)} may be ${whole}.${rest} or ${whole}${rest}`;
+    const fault = `${column} ${quoted(cell)} could mean ${whole}.${rest} or ${whole}${rest}`;
     throw new LatencyFileError(line, `${fault}: write ${whole}.${rest}0 or ${whole}${rest}`);
   }
   const text = cell.replace(",", ".");
   const value = NUMBER.test(text) ? Number(text) : Number.NaN;
   if (Number.isNaN(value)) {
-    throw new LatencyFileError(line, `${column} ${quoted(cell)} is not a number: write ${takes}`);
+    throw new LatencyFileError(
+      line,
+      `${column} ${quoted(cell)} is not a number: expected ${takes}`,
+    );
   }
   if (value < 0) {
-    throw new LatencyFileError(line, `${column} ${quoted(cell)} is negative: write ${takes}`);
+    throw new LatencyFileError(line, `${column} ${quoted(cell)} is negative: expected ${takes}`);
   }
   if (value > max) {
-    throw new LatencyFileError(line, `${column} ${quoted(cell)} is too large: write ${takes}`);
+    throw new LatencyFileError(line, `${column} ${quoted(cell)} is too large: expected ${takes}`);
   }
   return value;
 }
@@ -163,10 +176,13 @@ function checkEnd(leg: LegName, { quantiles, lastLine }: Table): void {
   const last = quantiles.at(-1)!;
   if (last === 1) return;
   const fault = `leg ${leg} ends at quantile ${last}`;
-  throw new LatencyFileError(lastLine, `${fault}: add its greatest latency, at quantile 1`);
+  throw new LatencyFileError(lastLine, `${fault}: add its maximum latency, at quantile 1`);
 }
 
-/** Returns the two legs or the round trip; the file must not have both. */
+/**
+ * Builds a round trip from its two one-way legs, or from the round-trip table. The file must not
+ * have both.
+ */
 function tripOf(
   tables: ReadonlyMap<LegName, Table>,
   [outName, backName, roundName]: readonly [LegName, LegName, LegName],
@@ -179,13 +195,16 @@ function tripOf(
     const extra = out ?? back;
     if (extra === undefined) return { out: legOf(round, 0.5), back: undefined };
     const name = extra === out ? outName : backName;
-    const fault = `leg ${roundName} stands beside ${name}, which is part of it`;
-    throw new LatencyFileError(Math.max(round.lastLine, extra.lastLine), `${fault}: keep one`);
+    const fault = `the file has both the round trip ${roundName} and its leg ${name}`;
+    throw new LatencyFileError(
+      Math.max(round.lastLine, extra.lastLine),
+      `${fault}: remove one of them`,
+    );
   }
   if (out !== undefined && back !== undefined) return { out: legOf(out, 1), back: legOf(back, 1) };
   const missing = [...(out ? [] : [outName]), ...(back ? [] : [backName])].join(" and ");
-  const cure = `add its rows, or the round trips as ${roundName} alone`;
-  throw new LatencyFileError(lastLine, `the file ends without a row of leg ${missing}: ${cure}`);
+  const cure = `add the missing rows, or provide only the round trip ${roundName}`;
+  throw new LatencyFileError(lastLine, `the file has no rows for leg ${missing}: ${cure}`);
 }
 
 function legOf({ quantiles, latenciesMs }: Table, share: number): TableLeg {

@@ -1,5 +1,5 @@
 // Latency models for messages between a coordinator and its replicas: those published for
-// production systems, and one of our own for a single network.
+// production systems, and ringbench's own model of a local network.
 
 import { LAN_DELAY } from "../../cluster/simulation/world/network.ts";
 import { unknownName } from "../../workloads/nearest.ts";
@@ -8,7 +8,10 @@ import { type Leg, MixtureLeg, TableLeg } from "./leg.ts";
 /** Latencies to a replica and back. */
 export interface Trip {
   readonly out: Leg;
-  /** Undefined when only round trips are known: both ways take equally long, and `out` is half. */
+  /**
+   * Undefined when only round-trip times are known. Both directions are then assumed to take
+   * equally long, and `out` is half of the round trip.
+   */
   readonly back: Leg | undefined;
 }
 
@@ -19,16 +22,17 @@ export interface Trip {
  * Source of the published ones: Bailis, Venkataraman, Franklin, Hellerstein, Stoica:
  * Probabilistically Bounded Staleness for Practical Partial Quorums, VLDB 2012, table 3, and the
  * authors' simulator. They give two shapes for Yammer's writes (3.35 and 3.5), of which 3.5
- * reproduces the figures of the paper.
+ * reproduces the paper's results.
  */
 export interface LatencyModel {
-  /** One line of text. */
+  /** A one-line description. */
   readonly description: string;
   readonly write: Trip;
   readonly read: Trip;
   /**
-   * Additional milliseconds of each leg to all replicas but one, which is close to the coordinator.
-   * It is chosen at random, independently for reads and writes. 0 treats all replicas alike.
+   * Additional milliseconds on each leg to every replica except one, which is close to the
+   * coordinator. That replica is chosen at random, independently for reads and writes. 0 treats all
+   * replicas alike.
    */
   readonly remoteMs: number;
   /**
@@ -66,7 +70,7 @@ const yammer = new MixtureLeg({
   shape: 3.8,
 });
 
-/** @param write to the replica; all other legs are alike */
+/** @param write the leg that carries a write to the replica; the other three legs use `other` */
 function modelOf(description: string, write: Leg, other: Leg, remoteMs = 0): LatencyModel {
   const read = { out: other, back: other };
   return { description, write: { out: write, back: other }, read, remoteMs };
@@ -77,7 +81,7 @@ export const PUBLISHED_MODELS: ReadonlyMap<string, LatencyModel> = new Map([
   ["lnkd-ssd", modelOf("LinkedIn, SSDs", ssd, ssd)],
   ["lnkd-disk", modelOf("LinkedIn, spinning disks", diskWrite, ssd)],
   ["ymmr", modelOf("Yammer", yammerWrite, yammer)],
-  ["wan", modelOf("LinkedIn's disks, all replicas but one 75 ms away", diskWrite, ssd, 75)],
+  ["wan", modelOf("LinkedIn, spinning disks, all replicas but one 75 ms away", diskWrite, ssd, 75)],
 ]);
 
 const lan = new TableLeg(
@@ -90,7 +94,9 @@ const LAN = modelOf("machines in a rack", lan, lan);
 
 export const LATENCY_MODEL_NAMES: readonly string[] = ["lan", ...PUBLISHED_MODELS.keys()];
 
-/** Returns `lan` by default. Throws RangeError with the nearest name for an unknown one. */
+/**
+ * Returns `lan` by default. Throws RangeError for an unknown name, and suggests the closest match.
+ */
 export function namedModel(name: string | undefined): LatencyModel {
   if (name === undefined || name === "lan") return LAN;
   const model = PUBLISHED_MODELS.get(name);

@@ -1,4 +1,4 @@
-// The latency distribution of one leg of a request, in milliseconds.
+// The latency distribution of one leg of a request (a one-way message), in milliseconds.
 
 import assert from "node:assert";
 
@@ -12,7 +12,9 @@ interface Chance {
 interface LegPart {
   /** Weight of the component; those of a leg add up to 1. */
   readonly share: number;
-  /** Latency in milliseconds that a share `tail` of the component exceeds, 0 < tail <= 1. */
+  /**
+   * The latency in milliseconds that the fraction `tail` of the component exceeds, 0 < tail <= 1.
+   */
   quantileMs(tail: number): number;
 }
 
@@ -27,7 +29,7 @@ export interface Leg {
 }
 
 interface MixtureParameters {
-  /** Weight of the exponential part, 0 < share < 1. */
+  /** Weight of the exponential component, strictly between 0 and 1. */
   readonly exponentialShare: number;
   readonly ratePerMs: number;
   /** Smallest latency of the Pareto part in milliseconds. */
@@ -46,8 +48,8 @@ export class MixtureLeg implements Leg {
 
   constructor(parameters: MixtureParameters) {
     const { exponentialShare, ratePerMs, scaleMs, shape } = parameters;
-    assert(exponentialShare > 0 && exponentialShare < 1, "both parts have a share");
-    assert(ratePerMs > 0 && scaleMs > 0 && shape > 0, "parameters are positive");
+    assert(exponentialShare > 0 && exponentialShare < 1, "exponentialShare must be in (0, 1)");
+    assert(ratePerMs > 0 && scaleMs > 0 && shape > 0, "rate, scale and shape must be positive");
     this.#exponentialShare = exponentialShare;
     this.#ratePerMs = ratePerMs;
     this.#scaleMs = scaleMs;
@@ -69,7 +71,7 @@ export class MixtureLeg implements Leg {
   drawMs(random: Chance): number {
     const share = this.#exponentialShare;
     const uniform = random.nextDouble();
-    // Once the draw has selected the part, its remainder is again uniform over [0, 1).
+    // The draw selects the component; rescaled, it is again uniform over [0, 1).
     if (uniform < share) return this.#exponentialMs(1 - uniform / share);
     return this.#paretoMs(1 - (uniform - share) / (1 - share));
   }
@@ -83,7 +85,7 @@ export class MixtureLeg implements Leg {
   }
 }
 
-/** Equal latencies of a table are separated by a nanosecond, which no clock can measure. */
+/** Equal latencies in a table are moved apart by one nanosecond, which is too small to measure. */
 const APART_MS = 1e-6;
 
 /** Measured latencies: a table of quantiles with linear interpolation. */
@@ -94,16 +96,16 @@ export class TableLeg implements Leg {
   readonly #latenciesMs: Float64Array;
 
   /**
-   * @param quantiles strictly ascending from 0 to 1.
-   * @param latenciesMs one for each quantile, from 0, never descending.
+   * @param quantiles strictly increasing from 0 to 1.
+   * @param latenciesMs one per quantile, non-negative and non-decreasing.
    */
   constructor(quantiles: readonly number[], latenciesMs: readonly number[]) {
     const { length } = quantiles;
-    assert(length >= 2 && length === latenciesMs.length, "two rows or more, all whole");
-    assert(quantiles[0] === 0 && quantiles[length - 1] === 1, "from the least to the greatest");
+    assert(length >= 2 && length === latenciesMs.length, "expected at least 2 complete rows");
+    assert(quantiles[0] === 0 && quantiles[length - 1] === 1, "quantiles must range from 0 to 1");
     this.#quantiles = Float64Array.from(quantiles);
     this.#latenciesMs = Float64Array.from(latenciesMs);
-    // A distribution without jumps has no ties between replicas, whose order would matter.
+    // Make the distribution continuous, so that replicas never tie and their order does not matter.
     let slackMs = 0;
     for (let row = 1; row < length; row++) {
       const least = this.#latenciesMs[row - 1]! + APART_MS;
@@ -140,7 +142,7 @@ export class TableLeg implements Leg {
   }
 }
 
-/** Index of the last row with a value up to `value`, clamped to the first and the last but one. */
+/** Returns the index of the last row whose value is at most `value`, clamped to [0, length - 2]. */
 function rowBelow(ascending: Float64Array, value: number): number {
   let low = 0;
   let high = ascending.length - 2;

@@ -1,27 +1,28 @@
-// Detects stale reads and lost updates. A single process sends all operations, so it knows every
-// write, when it was acknowledged, and what later reads must return.
+// Detects stale reads and lost updates. A single process sends all operations, so it has a record
+// of every write and its acknowledgement time, and can determine what later reads must return.
 //
 // Definitions (also in docs/quorums.md):
-//  - A read is stale when it misses a write that was acknowledged before the read began. With
-//    siblings, that means that no returned value has seen the write; otherwise, that the write had
-//    replaced the returned value.
-//  - An update is lost when it was acknowledged, no value at the end has seen it, and neither has
-//    any other write.
+//  - A read is stale if it misses a write that was acknowledged before the read began. With
+//    siblings, that means that no returned value is the write or descends from it; without
+//    siblings, that the write had superseded the returned value.
+//  - An update is lost if it was acknowledged, but neither a final value nor any other write
+//    descends from it.
 //
-// Two guarantees are for each client alone, as its session, and for each key (Terry et al., Session
-// Guarantees for Weakly Consistent Replicated Data, PDIS 1994; jepsen.io/consistency has them as
-// models of a single process):
-//  - Read your writes: a read that follows a write in a session sees the state with that write.
-//  - Monotonic reads: a read sees every write that an earlier read of its session had reflected.
-// A state has a write also if a later one has replaced or deleted it. Of two concurrent writes a
-// store with a single value keeps either one, and no client sees which is the later: a read that
-// finds the other one breaks neither guarantee. Quorums with R + W > N keep the first. They keep
-// the second only if reads repair what they find before they answer: while a write is under way,
-// one read may find it and the next one may not.
+// Two session guarantees are checked per client and key (Terry et al., Session Guarantees for
+// Weakly Consistent Replicated Data, PDIS 1994; jepsen.io/consistency lists them as single-process
+// models):
+//  - Read your writes: a read reflects all earlier writes of its session.
+//  - Monotonic reads: a read reflects every write that an earlier read of its session reflected.
+// A read also reflects a write if a later write has superseded or deleted it. A store without
+// siblings keeps either of two concurrent writes, and clients cannot determine their order, so a
+// read that returns the other write violates neither guarantee. Quorums with R + W > N provide read
+// your writes. They provide monotonic reads only with blocking read repair: otherwise, while a
+// write is in flight, one read may return it and the next may not.
 //
 // Invariants:
 //  I1. A client has at most one operation in progress.
-//  I2. Only acknowledged writes can be missed. Failed ones may appear later, which is no violation.
+//  I2. Only acknowledged writes can be missed. A failed write may take effect later, which is not a
+//      violation.
 
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -52,14 +53,14 @@ interface Open {
   readonly write: VersionedWrite | undefined;
 }
 
-/** Reads in one data centre. */
+/** Read counters of one data centre. */
 interface ReaderCentre {
   readonly name: string;
   reads: number;
   staleReads: number;
 }
 
-/** Who reads every key when all is over. */
+/** The client ID under which the final read of every key is recorded. */
 const LAST_READER = -1;
 
 export class StalenessOracle {
@@ -67,10 +68,10 @@ export class StalenessOracle {
   /** Whether the store keeps concurrent writes as siblings. */
   readonly #keepsSiblings: boolean;
   readonly #keys = new Map<number, KeyWrites>();
-  /** By client, the one that began first in front. */
+  /** The operation in progress of each client, oldest first. */
   readonly #open = new Map<number, Open>();
   readonly #centres: readonly ReaderCentre[];
-  /** Set it before the first operation. */
+  /** Optional log of all operations. Must be set before the first operation. */
   history: HistoryLog | undefined;
   /** Time from the acknowledgement of the newest write to the start of a read of its key. */
   readonly gapsNs = new Histogram();
@@ -82,9 +83,11 @@ export class StalenessOracle {
   #writes = 0;
   #writesMissed = 0;
   #lostUpdates = 0;
-  /** Those that no client has undone. */
+  /**
+   * Lost updates that no client overwrote: the final read shows that the store itself lost them.
+   */
   #gone = 0;
-  /** Those from before the measurement. */
+  /** Like `#gone`, but for writes that were acknowledged before the measurement began. */
   #goneEarlier = 0;
   #goneExample: readonly string[] | undefined;
   /** When the measurement began. */
@@ -92,7 +95,7 @@ export class StalenessOracle {
   #ownWritesMissed = 0;
   #readsGoneBack = 0;
 
-  /** @param centres The data centre of each client */
+  /** @param centres the data centres with clients; clients are assigned to them round-robin */
   constructor(clock: Clock, keepsSiblings: boolean, centres: readonly string[] = [CENTRE]) {
     this.#clock = clock;
     this.#keepsSiblings = keepsSiblings;
@@ -131,7 +134,7 @@ export class StalenessOracle {
     this.#begin(client, { keyNumber, writes, newest, write: undefined });
   }
 
-  /** Returns the writes that the read found, as context for a following write. */
+  /** Returns the writes that the read observed, as the context for a subsequent write. */
   endRead(client: number, values: readonly Uint8Array[]): readonly VersionedWrite[] {
     const { keyNumber, newest, startNs } = this.#end(client);
     const centre = atSeat(this.#centres, client);
@@ -148,9 +151,9 @@ export class StalenessOracle {
   }
 
   /**
-   * @param seen writes that were read before; undefined to replace whatever exists.
+   * @param seen the writes that the preceding read observed; undefined for a blind write.
    * @param value undefined for a delete.
-   * @returns the value to write
+   * @returns the value to send, stamped with the write's number
    */
   beginWrite(
     client: number,
@@ -166,7 +169,8 @@ export class StalenessOracle {
     }
     const { newest } = writes;
     const isBlind = seen === undefined;
-    // The read found nothing: a delete that is under way may be the reason, or may come later.
+    // If the read found no value, `seen` lists all deletes that could explain that. An
+    // unacknowledged delete may still take effect later, so it does not count as superseded.
     const after = seen?.filter(({ isDelete, ackedNs }) => !isDelete || Number.isFinite(ackedNs));
     const replaced = isBlind && this.#keepsSiblings ? NO_WRITES : (after ?? newest);
     const write = new VersionedWrite(++this.#lastNumber, client, !isBlind);
@@ -183,10 +187,10 @@ export class StalenessOracle {
   endWrite(client: number): void {
     const { writes, newest, write } = this.#end(client);
     this.#writes++;
-    // A single value replaces all others, even those that an update had not seen.
+    // Without siblings, a write replaces all other values, even those that it has not seen.
     if (!this.#keepsSiblings) {
       for (const each of new Set([...newest, ...writes!.newest])) {
-        // The other one may have seen this one before it was acknowledged.
+        // The other write may have superseded this one before this one was acknowledged.
         if (!write!.isUpdate || write!.isBefore(each) || isCovered(each, [write!])) continue;
         if (each.isDelete && write!.hasFoundNothing) continue;
         this.#lose(each);
@@ -197,7 +201,7 @@ export class StalenessOracle {
     this.history?.done(client);
   }
 
-  /** Ends a write that the store has refused, and that never happened. */
+  /** Ends a write that the store rejected, and that therefore had no effect. */
   refuse(client: number): void {
     const { writes, write } = this.#end(client);
     writes!.forget(write!);
@@ -221,7 +225,7 @@ export class StalenessOracle {
     for (const write of writes.newest) {
       if (write.isLost || !this.#isMissed(write, found, writes)) continue;
       this.#lose(write);
-      // Records of the load are not among the writes that are counted.
+      // Writes from the load phase or the warm-up are counted separately.
       if (write.ackedNs <= this.#startNs) {
         this.#goneEarlier++;
         continue;
@@ -267,12 +271,12 @@ export class StalenessOracle {
 
   #end(client: number): Open {
     const open = this.#open.get(client);
-    assert(open !== undefined, "I1: what ends has begun");
+    assert(open !== undefined, "I1: the client has no operation in progress");
     this.#open.delete(client);
     return open;
   }
 
-  /** Returns whether the read is stale. */
+  /** Returns whether the read is stale, and updates the staleness statistics. */
   #judge(
     writes: KeyWrites,
     newest: readonly VersionedWrite[],
@@ -300,10 +304,11 @@ export class StalenessOracle {
     if (writes.own.get(client)?.some(isMissed)) this.#ownWritesMissed++;
     const { values, deletes } = writes.read.get(client) ?? NOTHING_READ;
     const missed = values.filter(isMissed);
-    // Of several deletes, any one may have been why an earlier read found nothing.
+    // Any of several deletes could explain why an earlier read found no value, so a violation
+    // requires that this read misses all of them.
     const isUndone = deletes.length > 0 && deletes.every(isMissed);
     if (missed.length > 0 || isUndone) this.#readsGoneBack++;
-    // What was found once is missed by every later read without it.
+    // Keep the missed writes, so that every later read that misses them also counts as a violation.
     writes.read.set(client, {
       values: [...missed, ...found.filter((each) => !each.isDelete && each !== BEFORE)],
       deletes: isUndone ? deletes : found.filter(({ isDelete }) => isDelete),
@@ -312,7 +317,7 @@ export class StalenessOracle {
 
   #isMissed(write: VersionedWrite, found: readonly VersionedWrite[], writes: KeyWrites): boolean {
     if (!this.#keepsSiblings) return found.every((each) => each.isBefore(write));
-    // A delete leaves no value. It is missed when a read finds a value that it had deleted.
+    // A delete leaves no value, so it counts as missed if a read returns a value that it deleted.
     if (write.isDelete) return found.some((each) => !each.isDelete && isCovered(each, [write]));
     return !isCovered(write, found) && !isCovered(write, writes.deletes());
   }

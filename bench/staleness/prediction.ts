@@ -1,25 +1,27 @@
-// Probabilistically Bounded Staleness for every R and W: latencies, computed by integration, and
-// the probability that a read sees a write, sampled with a seed.
+// Computes Probabilistically Bounded Staleness (PBS) for every R and W: latencies by numerical
+// integration, and the probability that a read sees a write by seeded Monte Carlo sampling.
 
 import { Random } from "../../workloads/random.ts";
 import type { LatencyModel } from "./latency-model.ts";
 import { fallsTo, waitQuantilesMs } from "./trip-latency.ts";
 import { WarsSamples } from "./wars-samples.ts";
 
-/** Largest N, since every R and W is computed. */
+/**
+ * The largest supported N. It is limited because all N * N combinations of R and W are computed.
+ */
 export const REPLICAS_MAX = 25;
-/** Largest product of samples and replicas; each takes 25 bytes. */
+/** The maximum of samples * replicas. Each draw takes 25 bytes of memory. */
 export const DRAWS_MAX = 4e7;
 
 const TAIL = 0.001;
-/** Well below the sampling error. */
+/** Relative tolerance of the search for t999Ms, well below the sampling error. */
 const TOLERANCE = 1e-5;
 
 interface PredictionOptions {
   readonly model: LatencyModel;
   /** N, 1 to REPLICAS_MAX. */
   readonly replicas: number;
-  /** Number of samples, at least 1; multiplied by the replicas at most DRAWS_MAX. */
+  /** Number of samples, at least 1. samples * replicas must not exceed DRAWS_MAX. */
   readonly samples: number;
   /** Integer from 0 to 2^53 - 1. */
   readonly seed: number;
@@ -38,13 +40,13 @@ export interface PredictionRow {
   /** 99.9th percentile of the read latency in milliseconds. */
   readonly readP999Ms: number;
   readonly writeP999Ms: number;
-  /** P(a read sees a write that was acknowledged when the read began). */
+  /** P(a read that starts at the moment when a write is acknowledged sees that write). */
   readonly pConsistentAtZero: number;
   /** Shortest time after the acknowledgement at which 99.9 % of reads see the write. */
   readonly t999Ms: number;
 }
 
-/** Gives t999Ms of the published models within half a percent, using 75 MB. */
+/** Returns enough samples to estimate t999Ms of the published models within 0.5 %, in 75 MB. */
 export function defaultSamples(replicas: number): number {
   return Math.min(1_000_000, Math.floor(3_000_000 / replicas));
 }

@@ -1,11 +1,14 @@
-// Judges whether what clients saw is linearizable, with each record as a register.
+// Checks whether the recorded history is linearizable, treating each record as a register.
 
 import { checkLinearizability } from "../../cluster/checking/linearizability.ts";
 import { shortestViolation } from "../../cluster/checking/shortest.ts";
 import type { Linearizable } from "../../reports/model/result.ts";
 import type { HistoryLog } from "./history-log.ts";
 
-/** Configurations for each record that is also deleted; all others need no search. */
+/**
+ * The maximum number of states to search per record. Only records that are also deleted require a
+ * search.
+ */
 const STATES_MAX = 200_000;
 
 export function judgeRegisters({ events }: Pick<HistoryLog, "events">): Linearizable {
@@ -22,9 +25,9 @@ export function judgeRegisters({ events }: Pick<HistoryLog, "events">): Lineariz
 function describe({ invoke, completion }: ReturnType<typeof shortestViolation>[number]): string {
   const { f, key, value, process, time } = invoke;
   const seconds = (ns: number) => `${(ns / 1e9).toFixed(6)} s`;
-  const end = completion?.type === "ok" ? seconds(completion.time) : "no answer";
+  const end = completion?.type === "ok" ? seconds(completion.time) : "no response";
   const did = {
-    get: `reads ${key} and finds ${completion?.value ?? "nothing"}`,
+    get: `reads ${completion?.value ?? "nothing"} from ${key}`,
     put: `writes ${value} to ${key}`,
     delete: `deletes ${key}`,
     cas: `changes ${key}`,

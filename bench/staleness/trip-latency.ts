@@ -1,21 +1,29 @@
-// Computes how long a coordinator waits for the k-th of N answers, without random sampling.
+// Computes how long a coordinator waits for the k-th of N responses, without random sampling.
 //
-//  1. A round trip takes longer than x when the way out takes longer than x minus the way back. The
-//     way back is divided into pieces, finer towards its tail, each represented by its middle.
-//  2. Answers are independent: a recurrence gives the distribution of their number at time x.
-//  3. The quantile is the x at which fewer than k came with the wanted probability.
+//  1. A round trip exceeds x if the outbound leg exceeds x minus the return leg. The distribution
+//     of the return leg is divided into intervals, finer towards its tail, and each interval is
+//     represented by its midpoint.
+//  2. Responses are independent, so a recurrence gives the distribution of the number of responses
+//     that have arrived by time x.
+//  3. The quantile is the x at which P(fewer than k responses) equals the requested tail
+//     probability.
 
 import assert from "node:assert";
 import type { LatencyModel, Trip } from "./latency-model.ts";
 import type { Leg } from "./leg.ts";
 
-/** Number of pieces per part and power of ten of its tail, down to 10^-9. */
+/**
+ * Intervals per decade of tail probability, down to 10^-9, for each component of a distribution.
+ */
 const PIECES_PER_DECADE = 256;
 const DECADES = 9;
 /** Relative error of quantiles. */
 const TOLERANCE = 1e-7;
 
-/** Waits for the first, second, ... last answer that a share `tail` exceeds, in milliseconds. */
+/**
+ * Returns, for each k from 1 to N, the wait in milliseconds for the k-th response that is exceeded
+ * with probability `tail`.
+ */
 export function waitQuantilesMs(
   trip: Trip,
   model: LatencyModel,
@@ -75,8 +83,9 @@ class TripLatency {
 }
 
 /**
- * P(fewer than k answers), when one replica is outstanding with probability `near` and all others
- * with `far` (step 2). `counts` has a cell for each number of answers, and is overwritten.
+ * Returns P(fewer than k responses have arrived), if one replica's response is outstanding with
+ * probability `near` and each other's with probability `far` (step 2). `counts` is scratch space
+ * with N + 1 elements.
  */
 function fewerThan(k: number, near: number, far: number, counts: Float64Array): number {
   const replicas = counts.length - 1;
@@ -95,14 +104,15 @@ function fewerThan(k: number, near: number, far: number, counts: Float64Array): 
 }
 
 /**
- * Finds the smallest x from 0 at which a falling function is at most `bound`, up to a relative
- * error of `tolerance`, and never below it. The function must never rise, be at least 0, and reach
- * the bound eventually; `bound` is above 0. It is used for quantiles of latencies and of staleness.
+ * Finds the smallest x >= 0 at which a non-increasing function is at most `bound`. The result has a
+ * relative error of at most `tolerance`, and is never too small. The function must be non-negative
+ * and eventually reach `bound`, which must be positive. Used for quantiles of latency and
+ * staleness.
  *
  *  1. Quadruple the upper end of the bracket until the function is at most the bound there.
- *  2. Divide the bracket where a straight line through its ends, in the logarithm of the function,
- *     meets the bound; halve the value at an end that stays twice (the Illinois algorithm).
- *  3. If three steps have not halved the bracket, as at a jump, divide it in the middle.
+ *  2. Split the bracket by regula falsi on the logarithm of the function. If the same end is
+ *     retained twice in a row, halve its value (the Illinois algorithm).
+ *  3. If three steps have not halved the bracket, for example at a discontinuity, bisect it.
  */
 export function fallsTo(falling: (x: number) => number, bound: number, tolerance: number): number {
   const excess = (x: number) => Math.log(falling(x) / bound);
@@ -115,7 +125,7 @@ export function fallsTo(falling: (x: number) => number, bound: number, tolerance
     low = high;
     atLow = atHigh;
     high *= 4;
-    assert(high < Number.MAX_VALUE / 4, "the function gets to its bound");
+    assert(high < Number.MAX_VALUE / 4, "the function never reaches the bound");
     atHigh = excess(high);
   }
   let cuts = 0;
@@ -128,7 +138,8 @@ export function fallsTo(falling: (x: number) => number, bound: number, tolerance
       if (high - low > widthBefore / 2) share = 0.5;
       widthBefore = high - low;
     }
-    // Stays away from the ends, where a step gains nothing; halves if the upper end is -Infinity.
+    // Keep away from the ends, where a step makes no progress. Bisect if the value at the upper end
+    // is -Infinity.
     const least = (tolerance * high) / 2 / (high - low);
     share = Number.isFinite(atHigh) ? Math.min(Math.max(share, least), 1 - least) : 0.5;
     const middle = low + share * (high - low);

@@ -1,21 +1,22 @@
-// WARS: a write goes to all N replicas and is acknowledged after W answers; at a time t later, a
-// read goes to all N and uses the first R answers. It is consistent when at least one of these
-// replicas received the write before the read. Source: Bailis et al., VLDB 2012, section 4.1; the
-// sign is that of the authors' programs (acknowledged + t + R >= W; the text of the CACM version
-// has <=).
+// The WARS model has four latencies per replica: write (W), acknowledgement (A), read (R) and
+// response (S). A write goes to all N replicas and is acknowledged after W responses. A time t
+// later, a read goes to all N and uses the first R responses. The read is consistent if at least
+// one of these replicas received the write before the read. Source: Bailis et al., VLDB 2012,
+// section 4.1. The direction of the inequality follows the authors' code (acknowledged + t + R >=
+// W); the text of the CACM version has <=.
 //
-//  1. Draw W, A, R, S for each replica; order the replicas by W + A and by R + S.
-//  2. If a replica is among the first W by the one and the first R by the other, the read is
-//     consistent at any t, and the sample counts as 0.
-//  3. Otherwise the acknowledgements of all R replicas were late. Nothing else is known about their
-//     writes: W was longer than `acknowledged - A`, independently for each. So the sample counts
-//     not as 0 or 1, but with the probability, given all other draws, that all R writes arrive
-//     after their reads (conditional Monte Carlo):
+//  1. Draw W, A, R, S for each replica, and order the replicas by W + A and by R + S.
+//  2. If a replica is both in the write quorum and in the read quorum, the read is consistent at
+//     any t, and the sample counts as 0.
+//  3. Otherwise all R replicas acknowledged late. The only thing known about their writes is that W
+//     was longer than `acknowledged - A`, independently for each. So instead of 0 or 1, the sample
+//     counts as the probability, given all other draws, that all R writes arrive after their reads
+//     (conditional Monte Carlo):
 //
 //        product of P(W > acknowledged + t + R) / P(W > acknowledged - A)
 //
-// Counting whole samples has the same mean, but needs 60 to 700 times as many for the same
-// precision at events that happen once in a thousand reads of the published models.
+// Counting each sample as 0 or 1 has the same mean. For the published models, however, it needs 60
+// to 700 times as many samples to estimate a 1-in-1000 event with the same precision.
 
 import assert from "node:assert";
 import type { Histogram } from "../../reports/hdr/histogram.ts";
@@ -42,19 +43,25 @@ export class WarsSamples {
   readonly #replicas: number;
   readonly #samples: number;
   readonly #leg: Leg;
-  /** For each sample the times from write to acknowledgement, ascending. */
+  /** For each sample, the replicas' write round-trip times (W + A), in ascending order. */
   readonly #ackedMs: Float64Array;
-  /** The other three list the replicas of each sample in the order of their answers to the read. */
+  /**
+   * Each replica's position in the order of acknowledgements. This array and the next two list the
+   * replicas of each sample in the order in which they respond to the read.
+   */
   readonly #ackRank: Uint8Array;
   /** A write misses the read if it takes longer than this plus the acknowledgement time plus t. */
   readonly #readMs: Float64Array;
-  /** A late write took at least the acknowledgement time (or half of it) minus this. */
+  /** A replica that acknowledged late had W > acknowledgement time * `#outShare` - this value. */
   readonly #backMs: Float64Array;
-  /** 1, or 1/2 if the ways out and back are halves of a round trip. */
+  /** 1, or 1/2 if the outbound and return legs are each half of one round trip. */
   readonly #outShare: number;
 
   constructor({ model, replicas, samples, random, onDrawn }: WarsOptions) {
-    assert(replicas >= 1 && replicas <= 255 && samples >= 1, "within the range");
+    assert(
+      replicas >= 1 && replicas <= 255 && samples >= 1,
+      "replicas must be 1 to 255, samples >= 1",
+    );
     this.#replicas = replicas;
     this.#samples = samples;
     this.#leg = model.write.out;
@@ -91,7 +98,8 @@ export class WarsSamples {
         if (isCoordinatorReplica && i === readHome) r = s = 0;
         writeMs[i] = w + a;
         readMs[i] = r + s;
-        // The leg's distribution excludes the distance, which is subtracted on both sides.
+        // The leg's distribution excludes the extra delay to remote replicas, so subtract that
+        // delay in both the numerator and the denominator.
         outMs[i] = r - writeFarMs;
         lessMs[i] = writeFarMs + (write.back === undefined ? 0 : a);
       }
@@ -112,7 +120,7 @@ export class WarsSamples {
     onDrawn(this.#samples);
   }
 
-  /** The samples that can be stale with this R and W, each 1 to N. */
+  /** Returns the samples that can be stale for this R and W, each from 1 to N. */
   misses(r: number, w: number): Misses {
     const replicas = this.#replicas;
     assert(r >= 1 && r <= replicas && w >= 1 && w <= replicas, "1 <= R, W <= N");
@@ -127,7 +135,8 @@ export class WarsSamples {
       if (!this.#allLate(at, r, w)) continue;
       const ackedMs = this.#ackedMs[at + w - 1]!;
       for (let i = at; i < at + r; i++, next++) {
-        // A write that arrives with the read is seen, so ties that were separated stay ties.
+        // A write that arrives at the same time as the read is visible. Adding the slack restores
+        // the ties that TableLeg moved apart.
         writeOverMs[next] = ackedMs + this.#readMs[i]! + this.#leg.slackMs;
         const late = this.#leg.survival(ackedMs * this.#outShare - this.#backMs[i]!);
         // Rounding may place a draw at the very end of a table beyond that end.
@@ -137,7 +146,7 @@ export class WarsSamples {
     return new Misses(this.#leg, this.#samples, r, writeOverMs, scale);
   }
 
-  /** Whether none of the first R replicas of the read is among the first W of the write; step 2. */
+  /** Whether the read quorum and the write quorum of a sample are disjoint (step 2). */
   #allLate(at: number, r: number, w: number): boolean {
     for (let i = at; i < at + r; i++) {
       if (this.#ackRank[i]! < w) return false;
@@ -151,9 +160,9 @@ class Misses {
   readonly #leg: Leg;
   readonly #samples: number;
   readonly #r: number;
-  /** R for each sample: a write misses its read at t when its leg is longer than this + t. */
+  /** R values per sample. A write misses a read at time t if its latency exceeds this value + t. */
   readonly #writeOverMs: Float64Array;
-  /** 1 / the probability that the leg was as long as is known. */
+  /** 1 / P(W > acknowledged - A), the denominator in step 3. */
   readonly #scale: Float64Array;
 
   constructor(
@@ -200,7 +209,7 @@ function sortReplicas(order: Uint8Array, timesMs: Float64Array): void {
   }
 }
 
-/** Gives a share of one half with an error of a third of a percentage point. */
+/** Enough to estimate a probability of 0.5 with an error of a third of a percentage point. */
 const SAMPLES = 50_000;
 const GAPS = 64;
 
@@ -212,16 +221,19 @@ interface PredictedParts {
   readonly w: number;
   /** Time from the acknowledgement of the newest write to the start of a read. */
   readonly gapsNs: Histogram;
-  /** Additional time for replicas, since messages of clients take time too. */
+  /**
+   * Extra time that replicas have to catch up, because messages to and from clients also take time.
+   */
   readonly clientTripMs: number;
-  /** Number of all reads, at least 1. */
+  /** Total number of reads, at least 1. */
   readonly reads: number;
   readonly seed: number;
 }
 
 /**
- * The share of stale reads that PBS predicts, 0 to 1, from message latencies and the time between
- * writes and reads of a key, never from observed staleness.
+ * Returns the fraction of stale reads that Probabilistically Bounded Staleness predicts, 0 to 1,
+ * from message latencies and the time between writes and reads of a key, never from observed
+ * staleness.
  *
  *  1. `WarsSamples` gives the probability that a read misses the newest write, for any time since
  *     its acknowledgement.

@@ -1,12 +1,13 @@
-// Sends the operations of a workload to a store that answers over a connection.
+// Sends the operations of a workload to a store through a client connection.
 //
-// A record is one value with all its fields, as in store.ts. In stores that keep siblings, updates,
-// read-modify-writes and deletes always read first and write with the context of that read, since a
-// write without context would leave a sibling. So do inserts that load a store which may have
-// records already. In other stores a whole record is written without a read.
+// A record is stored as a single value that contains all its fields, as in store.ts. In stores that
+// keep siblings, updates, read-modify-writes and deletes always read first and write with the
+// context of that read, since a write without a context would create a sibling. Inserts do the same
+// when they load a store that may already contain records. In other stores, a complete record is
+// written without a read.
 //
-// If a read finds siblings, the bytewise greatest counts as the value, so that all readers of the
-// same siblings agree. Such reads are counted; the next write with their context resolves the
+// If a read returns siblings, the bytewise greatest is used as the value, so that all readers of
+// the same siblings agree. Such reads are counted. The next write with their context resolves the
 // siblings.
 
 import { type Operation, OperationKind } from "../../workloads/workload.ts";
@@ -19,13 +20,16 @@ import { type VersionedWrite, withoutStamp } from "../staleness/key-writes.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
 import { mayPass, STORE_ERRORS, StoreError } from "../system/store-error.ts";
 
-/** Else an update whose reads stay stale would never end. */
+/**
+ * Time limit for retrying a compare-and-set. Without it, an update whose reads stay stale would
+ * retry forever.
+ */
 const OUTRUN_SECONDS_MAX = 10;
 
 interface ClientTargetParts {
   /** One for each data centre with clients (`clientCentres`). */
   readonly clients: readonly StoreClient[];
-  /** Whether other processes do the work. */
+  /** Whether the store runs in other processes. */
   readonly isElsewhere?: boolean;
   /** Errors of the nodes' background work; the first one ends the run. */
   readonly failures?: readonly unknown[];
@@ -33,7 +37,7 @@ interface ClientTargetParts {
   readonly userBytes: UserBytes;
   /** Observes all reads and writes of single keys, and detects stale reads. */
   readonly oracle?: StalenessOracle | undefined;
-  /** Shared by all targets of the store; the default is one that has taken no write yet. */
+  /** Shared by all targets of the store. By default, no write has been acknowledged yet. */
   readonly taken?: TakenWrites;
 }
 
@@ -55,7 +59,7 @@ export class ClientTarget extends StoreTarget {
   readonly #clients: readonly StoreClient[];
   /** Whether writes must carry the context of a read. */
   readonly #wantsContext: boolean;
-  /** Whether inserts must carry it too. */
+  /** Whether inserts must also carry the context of a read. */
   readonly #replaces: boolean;
   readonly #failures: readonly unknown[];
   readonly #userBytes: UserBytes;
@@ -150,12 +154,14 @@ export class ClientTarget extends StoreTarget {
       notes.push(`operations that failed: ${counts.join(", ")}`);
     }
     if (this.#readsOfSiblings > 0) {
-      const most = `at most ${this.#siblingsMax} of a key`;
+      const most = `at most ${this.#siblingsMax} per key`;
       const reads = this.#readsOfSiblings === 1 ? "1 read" : `${this.#readsOfSiblings} reads`;
-      notes.push(`${reads} found several siblings, ${most}`);
+      notes.push(`${reads} returned multiple siblings, ${most}`);
     }
     if (this.#outrun > 0) {
-      notes.push(`${this.#outrun} updates read again, since another client had come between`);
+      notes.push(
+        `${this.#outrun} updates were retried after a compare-and-set conflict with another client`,
+      );
     }
     if (this.#retried > 0) notes.push(`${this.#retried} requests took more than one attempt`);
     return notes;
@@ -167,7 +173,10 @@ export class ClientTarget extends StoreTarget {
     return this.#clients[0]!.isFatal(code) && !(this.#taken.isAny && mayPass(code));
   }
 
-  /** Updates that are given up here have a code in every store. */
+  /**
+   * Returns the error's code. It falls back to the generic store codes, which cover updates that
+   * this class abandons.
+   */
   #codeOf(error: unknown): string | undefined {
     return this.#clients[0]!.codeOf(error) ?? STORE_ERRORS.codeOf(error);
   }
@@ -178,8 +187,8 @@ export class ClientTarget extends StoreTarget {
   }
 
   /**
-   * @param context of the preceding read, for stores that need it
-   * @param seen writes found by that read; absent without one
+   * @param context the context of the preceding read, for stores that require it
+   * @param seen the writes that this read observed; undefined if there was no read
    */
   #write(
     client: number,
@@ -198,7 +207,7 @@ export class ClientTarget extends StoreTarget {
     return PENDING;
   }
 
-  /** Replaces what the read has found, and nothing else. */
+  /** Writes with compare-and-set, so that only the value that the read returned is replaced. */
   #swap(
     client: number,
     { key, keyNumber }: Operation,
@@ -290,7 +299,10 @@ export class ClientTarget extends StoreTarget {
     return this.#plain(record!);
   }
 
-  /** Removes the stamp of the oracle, perhaps that of an earlier run on the same cluster. */
+  /**
+   * Removes the staleness oracle's stamp, which may also come from an earlier run on the same
+   * cluster.
+   */
   #plain(record: Uint8Array): Uint8Array {
     return this.#oracle === undefined && !this.isElsewhere ? record : withoutStamp(record);
   }
@@ -311,7 +323,9 @@ export class ClientTarget extends StoreTarget {
 }
 
 function outrun(): StoreError {
-  const what = `an update found another value than it had read, for ${OUTRUN_SECONDS_MAX} s`;
-  const cure = "read at a level that is not stale, or take more records or fewer clients";
+  const what =
+    `an update's compare-and-set kept failing for ${OUTRUN_SECONDS_MAX} s because the value ` +
+    "differed from the one it had read";
+  const cure = "use a read consistency level that is never stale, more records, or fewer clients";
   return new StoreError("STORE_OUTRUN", `${what}: ${cure}`);
 }

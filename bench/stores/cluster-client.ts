@@ -1,4 +1,5 @@
-// Asks a cluster of ringbench, with the settings of a run.
+// Adapts a ringbench cluster client to the StoreClient interface, with the request settings of a
+// run.
 
 import type { ReadOptions, WriteOptions } from "../../cluster/client/options.ts";
 import type { ClusterClient } from "../../cluster/client.ts";
@@ -37,8 +38,9 @@ export class AskingClient implements StoreClient {
     this.#client = client;
     this.#keyspace = name;
     this.wantsContext = keepsSiblings({ conflicts });
-    // Without repair, digests are off: if they differ, a read asks the replicas again and finds
-    // newer writes, which makes it slower and less stale than the model for such reads.
+    // Digest reads are disabled when read repair is off. On a digest mismatch, a read queries the
+    // replicas again and may see newer writes, which would make it slower and less stale than the
+    // model for reads without repair predicts.
     const mode = { fanOut, repair, ...(repair === "off" ? { digests: false } : {}) };
     this.#reading = isLinearizable ? {} : { consistency: read, mode };
     this.#readingAll = isLinearizable ? {} : FROM_ALL;
@@ -62,7 +64,8 @@ export class AskingClient implements StoreClient {
   }
 
   delete(key: Uint8Array, context?: Uint8Array): Promise<Found> {
-    // The benchmark has read the key itself, and counts that read.
+    // The benchmark has already read the key and counted that read, so the client must not read it
+    // again.
     return this.#client.delete(this.#keyspace, key, { ...this.#with(context), blind: true });
   }
 

@@ -10,7 +10,7 @@ import { clientCentres } from "./measured-cluster.ts";
 import { type RealParts, realWorld } from "./real-runtime.ts";
 import { PeerEvents } from "./remote-cluster.ts";
 
-/** What a client shows to a cluster, or to an agent. */
+/** The credentials that a client presents to a cluster or an agent. */
 export type Credentials = Pick<ConnectOptions, "credentials" | "token">;
 
 export interface Connected {

@@ -8,7 +8,10 @@ import { UsageError } from "../system/usage.ts";
 import { clusterFlagsText, type MarkedCluster, parseClusterMark } from "./cluster-mark.ts";
 import { type MeasuredCluster, totalOf } from "./measured-cluster.ts";
 
-/** Undefined for a new folder or a damaged mark; opening the store reports the details. */
+/**
+ * Reads the marker file that names the owner of a folder. Returns undefined for a new folder or a
+ * corrupt marker; opening the store reports the details.
+ */
 export function markOf(dir: string): string | undefined {
   const file = path.join(dir, MARK_NAME);
   return fs.existsSync(file) ? readIdentity(fs.readFileSync(file))?.engine : undefined;
@@ -18,7 +21,10 @@ export interface AskedStore {
   /** The command by which the user calls this program. */
   readonly program: string;
   readonly dir: string;
-  /** The engine's name as the user gave it; below, as the engine reports it. */
+  /**
+   * The engine's name as the user specified it. `engine` is the name that the engine itself
+   * reports.
+   */
   readonly asked: string;
   readonly engine: string;
   /** Undefined for an engine without a cluster. */
@@ -41,7 +47,7 @@ export function checkClusterFolder(store: AskedStore): void {
   };
   if (cluster === undefined) {
     if (there === undefined) return;
-    throw new UsageError(`${dir} holds a cluster, not an engine: give ${flagsOf(there)}`);
+    throw new UsageError(`${dir} contains a cluster, not a single engine: use ${flagsOf(there)}`);
   }
   const { conflicts } = cluster;
   const counts = { nodes: totalOf(cluster.nodes), n: totalOf(cluster.replicas) };
@@ -49,15 +55,15 @@ export function checkClusterFolder(store: AskedStore): void {
   if (mark === undefined) {
     if (!mustExist || !isEmpty(dir)) return;
     const load = `${program} ycsb load ${flagsOf(wanted)} --dir ${shellWord(dir)}`;
-    throw new UsageError(`${dir} holds no cluster: load it first, by ${load}`);
+    throw new UsageError(`${dir} contains no cluster: load it first with ${load}`);
   }
   if (there === undefined) {
-    const what = `${dir} holds data of engine ${mark}, which is no cluster`;
-    throw new UsageError(`${what}: leave --nodes out, or choose another folder`);
+    const what = `${dir} contains data of engine ${mark}, not a cluster`;
+    throw new UsageError(`${what}: remove --nodes, or choose another folder`);
   }
   if (flagsOf(there) === flagsOf(wanted)) return;
-  const what = `${dir} holds another cluster than ${flagsOf(wanted)}`;
-  throw new UsageError(`${what}: give ${flagsOf(there)}, or choose another folder`);
+  const what = `${dir} contains a cluster that does not match ${flagsOf(wanted)}`;
+  throw new UsageError(`${what}: use ${flagsOf(there)}, or choose another folder`);
 }
 
 /** Whether the folder is empty or does not exist. */

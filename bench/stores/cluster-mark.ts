@@ -1,10 +1,10 @@
-// The mark in the folder of a cluster within one process, which identifies the cluster.
+// The marker that identifies the in-process cluster to which a folder belongs.
 
 import type { ConflictMode } from "../../cluster/keyspace.ts";
 
-/** File with the ring, in the folder of a cluster. */
+/** Name of the file in a cluster's folder that stores the ring. */
 export const RING_NAME = "RING";
-/** Format of the other files in that folder, except for the folders of the nodes. */
+/** Format version of the files in a cluster's folder, excluding the nodes' subfolders. */
 export const CLUSTER_FORMAT = 1;
 
 /** The permanent settings of a cluster's folder. */
@@ -16,12 +16,12 @@ export interface MarkedCluster {
   readonly conflicts: ConflictMode;
 }
 
-/** The mark, stored where a single engine stores its name. */
+/** Formats the marker, which is stored in the place where a single engine stores its name. */
 export function clusterMark({ engine, nodes, n, conflicts }: MarkedCluster): string {
   return `cluster:${engine}:nodes=${nodes}:n=${n}:${conflicts}`;
 }
 
-/** Undefined for the mark of an engine. */
+/** Returns undefined for the marker of a single engine. */
 export function parseClusterMark(mark: string): MarkedCluster | undefined {
   const match = /^cluster:(.+):nodes=(\d+):n=(\d+):([a-z-]+)$/.exec(mark);
   if (match === null) return undefined;

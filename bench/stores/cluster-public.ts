@@ -1,6 +1,6 @@
 // The public API of the cluster layer, `ringbench/cluster`: it runs nodes and clients, plans rings,
-// merges versions and checks histories. This file only re-exports. It is in bench/ for the sake of
-// `connectCluster`, which has the clock and timers of the machine.
+// merges versions and checks histories. This file only re-exports. It lives in bench/ because
+// `connectCluster` uses the system clock and timers.
 
 export type {
   EventType,

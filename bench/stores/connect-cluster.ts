@@ -1,4 +1,4 @@
-// Connects a program to a running cluster, with the clock and timers of the machine.
+// Connects a program to a running cluster, using the system clock and timers.
 
 import { ClusterError } from "../../cluster/errors.ts";
 import { clientCredentials, type Identity } from "../../cluster/transport/grpc/access.ts";
@@ -13,19 +13,19 @@ import { NODE_ADDRESS } from "./node-address.ts";
 import { realWorld } from "./real-runtime.ts";
 
 export interface ConnectClusterOptions extends Omit<ConnectOptions, "addresses" | "credentials"> {
-  /** Texts in PEM, as `ringbench certs client` writes them. Default: no TLS. */
+  /** PEM-encoded certificates and key, as written by `ringbench certs client`. Default: no TLS. */
   readonly tls?: Identity;
 }
 
 /**
  * Connects to a running cluster. The connection keeps the process alive until it is closed.
  *
- * @param addresses one or more `HOST:PORT` with commas between, of which the first that answers is
- *   used; the client learns of the other nodes there. With `CLUSTER@HOST:PORT`, as `cluster up`
- *   prints it, nodes of other clusters refuse.
+ * @param addresses a comma-separated list of `HOST:PORT`. The client uses the first node that
+ *        responds to discover the other nodes. With the form `CLUSTER@HOST:PORT`, which `cluster
+ *        up` prints, nodes of other clusters reject the connection.
  *
- * Rejects with ClusterError: CLUSTER_REFUSED when a node refuses this client, CLUSTER_UNAVAILABLE
- * when none answers, CLUSTER_SETTINGS for a wrong address or option.
+ * Rejects with ClusterError: CLUSTER_REFUSED if a node rejects this client, CLUSTER_UNAVAILABLE if
+ * no node responds, CLUSTER_SETTINGS for an invalid address or option.
  */
 export async function connectCluster(
   addresses: string,
@@ -34,7 +34,7 @@ export async function connectCluster(
   const list = addresses.split(",").map((each) => each.trim());
   const wrong = list.find((each) => !NODE_ADDRESS.test(each));
   if (wrong !== undefined) {
-    const message = `${JSON.stringify(wrong)} is no address of a node: give HOST:PORT`;
+    const message = `invalid node address ${JSON.stringify(wrong)}: expected HOST:PORT`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
   const parts = { clock: systemClock, timer: systemTimer };

@@ -1,15 +1,20 @@
-// Provides the time of day with microseconds, while `Date.now` returns whole milliseconds.
+// Provides wall-clock time with microsecond resolution, whereas `Date.now` returns integer
+// milliseconds.
 //
 //  1. The time is a monotonic clock plus an offset.
-//  2. If the result is outside the millisecond of the wall clock, the offset is corrected by the
-//     smallest possible amount. The error is below a millisecond immediately, and soon smaller.
+//  2. If the result falls outside the current millisecond of the wall clock, the offset is
+//     corrected by the smallest possible amount. The error is below a millisecond from the start,
+//     and shrinks with each correction.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 
-/** Latest fraction of a millisecond that is used. */
+/** The largest fraction of a millisecond that is added to the wall clock's reading. */
 const LAST_MS = 0.999;
 
-/** Returns milliseconds since the epoch, and follows changes of the wall clock at once. */
+/**
+ * Creates a clock that returns milliseconds since the epoch, and follows jumps of the wall clock
+ * immediately.
+ */
 export function fineWallClock(wallMs: () => number, clock: Clock): () => number {
   let offsetMs = 0;
   return () => {

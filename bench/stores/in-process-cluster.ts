@@ -1,7 +1,7 @@
-// A complete cluster in this process and one folder, which contains a folder per node, the plan of
-// the ring, and a mark that identifies the cluster.
+// Runs a complete cluster in this process. Its folder contains one subfolder per node, the ring,
+// and a marker that identifies the cluster.
 //
-//  I1. All nodes of the ring serve; if one cannot be opened, none stays open.
+//  I1. All nodes of the ring are running; if one cannot be opened, all are closed.
 //  I2. After `close`, no timers, open files or messages of the cluster remain.
 
 import path from "node:path";
@@ -40,14 +40,14 @@ import { realRuntime } from "./real-runtime.ts";
 import { sumStats } from "./sum-stats.ts";
 
 const CLIENT = "client";
-/** Name of the keyspace, which folders of earlier versions contain. */
+/** The keyspace name. It must not change, because folders written by earlier versions use it. */
 const KEYSPACE = "ycsb";
 /** No hints are stored while all nodes are up, so their cache is small. */
 const HINT_CACHE_BYTES = 1024 * 1024;
 /** Longer than any compaction that may delay a request. */
 const TIMEOUT_MS = 30_000;
 
-/** Nodes are never down, so clients wait for a node that does not answer. */
+/** Nodes are never reported as down, so clients keep waiting for an unresponsive node. */
 const ALL_UP: Liveness = { isUp: () => true, onChange: () => {} };
 
 /** Wraps a cluster so that it can be opened like an engine. */
@@ -71,7 +71,8 @@ export function clusterModule(
 /** Throws ENGINE_UNSUPPORTED for an engine on which nodes cannot run. */
 export function checkNodeEngine({ name, supports }: EngineModule): void {
   if (supports.persistent && supports.scan) return;
-  const message = `engine ${name} keeps nothing, or has no scans: no node runs on it`;
+  const message =
+    `engine ${name} cannot be used for cluster nodes, which ` + "require persistence and scans";
   throw new EngineError("ENGINE_UNSUPPORTED", message);
 }
 
@@ -130,7 +131,8 @@ async function openCluster(
       });
       nodes.push(node);
     }
-    // Together, since a new node waits a second for the others of its ring.
+    // Start all nodes concurrently, since a new node waits up to a second for the other nodes of
+    // its ring.
     await allOf(nodes.map((node) => node.start()));
     const runtime = realRuntime(CLIENT, network.networkOf(CLIENT), real);
     const times = { timeoutMs: TIMEOUT_MS, attemptTimeoutMs: TIMEOUT_MS };
@@ -151,7 +153,7 @@ async function openCluster(
         const clients = [new AskingClient(client, keyspace, cluster)];
         return new ClientTarget(parts, { clients, failures, userBytes, oracle });
       },
-      /** Sums up the figures of all engines, and adds the bytes written and read by users. */
+      /** Sums the statistics of all engines, and adds the bytes that clients wrote and read. */
       stats: () => {
         const sums = sumStats(engines.map((engine) => engine.stats()));
         return { ...sums, userBytesWritten: userBytes.written, userBytesRead: userBytes.read };
@@ -169,7 +171,7 @@ async function openCluster(
   }
 }
 
-/** Waits for all, and then rejects with the first error. */
+/** Waits for all promises to settle, and then rejects with the first error, if any. */
 async function allOf(works: readonly Promise<void>[]): Promise<void> {
   const ends = await Promise.allSettled(works);
   const failed = ends.find((end) => end.status === "rejected");
@@ -186,7 +188,10 @@ function claimCluster(
   return claimFolder(fileSystem, dir, mark, errorIfMissing);
 }
 
-/** The ring as planned when the folder was created, since the data is distributed by it. */
+/**
+ * Loads the ring that was planned when the folder was created, since it determines where the data
+ * is. Plans and saves a ring for a new folder.
+ */
 function ringOf({ nodes, replicas }: MeasuredCluster, { fileSystem, dir }: EngineOptions): Ring {
   const file = path.join(dir, RING_NAME);
   if (fileSystem.existsSync(file)) {
@@ -217,7 +222,8 @@ function engineOpener(
       ...(name === "hints"
         ? { cacheBytes: Math.min(share, HINT_CACHE_BYTES), settings: {} }
         : { cacheBytes: share }),
-      // Ids of events are unique only within one engine.
+      // Event IDs are unique only within one engine, so combine them with the engine's index. Each
+      // node has two engines: data and hints.
       onEvent: (event: EngineEvent) => {
         const { detail = "" } = event;
         const id = event.id * nodes * 2 + place;

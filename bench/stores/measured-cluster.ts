@@ -13,13 +13,13 @@ import type { Durability } from "../../engines/engine.ts";
 import type { ClusterSettings } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 
-/** Numbers by data centre. */
+/** A count per data centre. */
 export type ByCentre = Readonly<Record<string, number>>;
 
 export interface MeasuredCluster {
-  /** Number of nodes by data centre, at least one each. */
+  /** Number of nodes per data centre, at least 1 each. */
   readonly nodes: ByCentre;
-  /** Number of replicas per key by data centre, at most that of its nodes. */
+  /** Number of replicas of each key per data centre, at most its number of nodes. */
   readonly replicas: ByCentre;
   readonly conflicts: ConflictMode;
   /** Whether fallback nodes accept writes for primaries that are down. */
@@ -30,16 +30,16 @@ export interface MeasuredCluster {
   readonly repair: ReadMode["repair"];
   /** One-way latency between data centres in milliseconds; 0 for none. */
   readonly wanMs: number;
-  /** Latencies in virtual time, as the name of a model or file; the default is a LAN. */
+  /** The name of a latency model or file, for runs in virtual time. The default is a LAN. */
   readonly latency?: string;
 }
 
-/** Sums up the numbers of all data centres. */
+/** Sums the counts of all data centres. */
 export function totalOf(counts: ByCentre): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }
 
-/** @throws ClusterError CLUSTER_SETTINGS for a conflict mode that needs more durability */
+/** @throws ClusterError CLUSTER_SETTINGS if the conflict mode requires a higher durability level */
 export function keyspaceOf(
   name: string,
   { replicas, conflicts, sloppy }: MeasuredCluster,
@@ -57,10 +57,10 @@ export function keepsSiblings({ conflicts }: MeasuredCluster): boolean {
 // Labels and settings in the report
 
 /**
- * Name of a cluster in rows, which depends on its settings: `memory x3 n3 r2 w2`. The durability is
- * omitted, since rows of different durability are never compared.
+ * Formats the name of a cluster in result rows from its settings: `memory x3 n3 r2 w2`. The
+ * durability is omitted, since rows of different durability are never compared.
  *
- * @param place where a cluster outside this process ran.
+ * @param location where the cluster ran, if not in this process.
  */
 export function clusterLabel(engine: string, cluster: MeasuredCluster, place = ""): string {
   const { nodes, replicas, read, write, conflicts, fanOut, repair } = cluster;
@@ -85,8 +85,9 @@ export function clusterLabel(engine: string, cluster: MeasuredCluster, place = "
 }
 
 /**
- * The settings of a cluster for a row.
- * @param clients number of clients; without it, their data centres are omitted.
+ * Returns the settings of a cluster as they are stored in a result row.
+ * @param clients the number of clients; if undefined, their distribution over data centres is
+ *        omitted.
  */
 export function clusterSettings(cluster: MeasuredCluster, clients?: number): ClusterSettings {
   const { nodes, replicas, read, write, conflicts, fanOut, repair } = cluster;
@@ -138,12 +139,12 @@ export function clusterNote(engine: string, cluster: MeasuredCluster): string {
   const { nodes, replicas, read, write, conflicts, fanOut, repair } = cluster;
   const how =
     conflicts === "linearizable"
-      ? "by consensus on each key"
+      ? "consensus per key"
       : `R ${askText(read)}, W ${askText(write)}, reads sent to ${fanOut}, repair ${repair}`;
   return (
-    `a cluster of ${totalOf(nodes)} nodes in this process, each on ${engine}: ` +
-    `N ${totalOf(replicas)}, ${how}, conflicts ${conflicts}; ` +
-    "each replica answers a write at the durability of the row"
+    `a cluster of ${totalOf(nodes)} nodes in this process, each on ${engine}: N ` +
+    `${totalOf(replicas)}, ${how}, conflicts ${conflicts}; each replica acknowledges a write ` +
+    "at the row's durability level"
   );
 }
 
@@ -152,7 +153,10 @@ function levelOf({ read, write }: MeasuredCluster): Consistency["level"] {
   return read.level === write.level ? read.level : undefined;
 }
 
-/** What is known of levels beside a common one; nothing for counts, which say it themselves. */
+/**
+ * Returns the read and write levels if they differ, and whether their quorums always overlap
+ * (`alwaysMeet`). Returns nothing for numeric R and W, from which the overlap is evident.
+ */
 function levelFacts(
   cluster: MeasuredCluster,
 ): Pick<ClusterSettings, "readLevel" | "writeLevel" | "alwaysMeet"> {
@@ -163,7 +167,9 @@ function levelFacts(
   return { ...(read.level === write.level ? {} : levels), ...meet };
 }
 
-/** PR and PW, each absent if not requested. */
+/**
+ * Returns PR and PW, the numbers of primaries that reads and writes require, where they are set.
+ */
 function primariesOf({ read, write }: MeasuredCluster): Pick<ClusterSettings, "pr" | "pw"> {
   return {
     ...(read.primaries === undefined ? {} : { pr: read.primaries }),
@@ -181,10 +187,10 @@ function centresText(centres: ByCentre): string | number {
   return counts.length === 1 ? counts[0]![1] : counts.map(([dc, n]) => `${dc}:${n}`).join("+");
 }
 
-// Checks of quorums
+// Quorum checks
 
 /**
- * Refuses quorums that clients in the first data centre can never reach.
+ * Rejects quorums that clients in the first data centre can never reach.
  * @throws ClusterError CLUSTER_SETTINGS
  */
 export function checkQuorums(
@@ -198,8 +204,8 @@ export function checkQuorums(
 }
 
 /**
- * The replicas that must answer a client in the data centre `dc`.
- * @param replicas per key, by data centre.
+ * Returns the replica responses that a request from a client in data centre `dc` requires.
+ * @param replicas the number of replicas per data centre.
  * @throws ClusterError CLUSTER_SETTINGS
  */
 export function needIn(
@@ -218,10 +224,16 @@ export function needIn(
   return needOf(consistency, { keyspace, topology, localDc: dc, pending: [], operation });
 }
 
-/** The summary of each row asks for several needs, and building a ring takes most of the time. */
+/**
+ * Cached, because each row's summary computes several quorum requirements, and building the ring
+ * dominates their cost.
+ */
 const placements = new Map<string, ReturnType<typeof placed>>();
 
-/** A ring with the given number of nodes per data centre, for computing a keyspace's needs. */
+/**
+ * Builds a minimal ring with the given number of nodes per data centre, for computing a keyspace's
+ * quorum requirements.
+ */
 function placed(keyspace: Keyspace, centres: ByCentre) {
   const names = Object.entries(centres).flatMap(([dc, count]) => Array<string>(count).fill(dc));
   const nodes = names.map((dc, i) => {
@@ -233,7 +245,10 @@ function placed(keyspace: Keyspace, centres: ByCentre) {
   return { keyspace, topology: new Topology(ring, keyspace) };
 }
 
-/** Number of replicas that a request waits for, in the data centre where that is lowest. */
+/**
+ * Returns the number of replicas that a request waits for, minimised over the clients' data
+ * centres.
+ */
 export function replicasWaitedFor(
   replicas: ByCentre,
   consistency: Consistency,
@@ -243,16 +258,17 @@ export function replicasWaitedFor(
   return Math.min(...needs.map(({ nodes, perDc }) => nodes + sumOf(perDc)));
 }
 
-/** Numbers of replicas, or of data centres, that can be lost in any combination. */
+/** How many replicas, or how many data centres, can be lost, whichever ones they are. */
 export interface Losses {
   readonly nodes: number;
-  /** Number of whole data centres. */
+  /** Number of entire data centres. */
   readonly centres: number;
 }
 
 /**
- * Largest losses with which clients in all remaining data centres still get answers.
- * @param operation decides only whether ANY is allowed.
+ * Returns the largest losses after which requests from clients in all remaining data centres still
+ * succeed.
+ * @param operation only determines whether the level ANY is allowed.
  */
 export function lossesSurvived(
   replicas: ByCentre,
@@ -306,7 +322,7 @@ export function countDurableLosses(replicas: ByCentre, write: Consistency, slopp
   };
 }
 
-/** Returns the fewest data centres that can hold so many replicas of a key. */
+/** Returns the fewest data centres that can hold the given number of replicas of a key. */
 function countCentresHolding(replicas: ByCentre, copies: number): number {
   const largestFirst = Object.values(replicas).sort((a, b) => b - a);
   let centres = 0;
@@ -315,13 +331,13 @@ function countCentresHolding(replicas: ByCentre, copies: number): number {
 }
 
 /**
- * Whether every read asks a replica that has each write acknowledged before it, whichever replicas
- * answer and wherever the two clients are.
+ * Whether every read quorum overlaps every write quorum, whichever replicas respond and whichever
+ * data centres the two clients are in.
  *
  * Source: Cassandra's documentation, "Dynamo", section "Picking Consistency Levels". Overlapping
  * sets of replicas (W + R > RF) make acknowledged writes visible to later reads, and LOCAL_QUORUM
- * guarantees that only for writes of the same data centre. In a sloppy quorum any node may answer,
- * so only the answers of primaries are certain to overlap (PR + PW > N).
+ * guarantees that only for writes of the same data centre. In a sloppy quorum any node may respond,
+ * so only the primaries are certain to overlap (PR + PW > N).
  */
 export function alwaysMeet(
   replicas: ByCentre,
@@ -336,7 +352,7 @@ export function alwaysMeet(
       const both = [asked, stored];
       const nodes = both.map((need) => Math.max(need.nodes, need.primaries, sumOf(need.perDc)));
       if (nodes[0]! + nodes[1]! > totalOf(replicas)) return true;
-      // Majorities of one data centre meet there, however few they are of all.
+      // Majorities within the same data centre overlap, however small they are compared with N.
       return homes.some((place) => {
         const there = both.flatMap(({ perDc }) => perDc.filter((each) => each.dc === place));
         return sumOf(there) > replicas[place]!;
@@ -356,8 +372,8 @@ const PARTITIONS_PER_NODE = 16;
 const plans = new Map<string, Ring>();
 
 /**
- * Plans the ring of a cluster with identical nodes n1, n2, ..., equal shares, and one rack per
- * node.
+ * Plans the ring of a cluster with identical nodes n1, n2, ..., equal shares of the keys, and one
+ * rack per node.
  */
 export function evenRing(nodes: ByCentre, replicas: ByCentre): Ring {
   const text = JSON.stringify([nodes, replicas]);
@@ -379,10 +395,10 @@ export function evenRing(nodes: ByCentre, replicas: ByCentre): Ring {
   return ring;
 }
 
-// Clients are distributed evenly over the C data centres that have replicas: client i is in number
-// i mod C. Each client prefers nodes in its data centre.
+// Clients are distributed evenly over the C data centres that have replicas: client i is in data
+// centre i mod C. Each client prefers nodes in its data centre.
 
-/** Data centres with clients. @param replicas per key, by data centre. */
+/** Returns the data centres that have clients, which are those with at least one replica. */
 export function clientCentres(replicas: ByCentre): string[] {
   return Object.keys(replicas).filter((dc) => replicas[dc]! > 0);
 }

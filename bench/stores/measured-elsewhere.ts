@@ -1,4 +1,4 @@
-// Measures a store that runs in processes of its own, through its clients.
+// Wraps the clients of a store that runs in other processes, so that it can be measured.
 
 import type { Capabilities } from "../../engines/engine.ts";
 import type { OtherMeasured } from "../measure/store.ts";
@@ -8,11 +8,14 @@ import { ClientTarget, type TakenWrites, type UserBytes } from "./client-target.
 
 interface StoreElsewhere {
   readonly supports: Capabilities;
-  /** The clients of each target: one for each data centre with clients. */
+  /** Creates the clients for a target: one per data centre with clients. */
   readonly clients: () => readonly StoreClient[];
   /** Detects stale reads. */
   readonly oracle?: StalenessOracle | undefined;
-  /** Default: no target knows of the writes of another. */
+  /**
+   * Records whether any write has been acknowledged. By default, each target tracks this
+   * separately.
+   */
   readonly taken?: TakenWrites;
   readonly close: () => Promise<void>;
 }
@@ -30,7 +33,7 @@ export function measuredElsewhere({
     supports,
     durability: supports.durability[0]!,
     newTarget: (parts) => new ClientTarget(parts, { ...common, clients: clients() }),
-    /** Other figures are known only to the servers. */
+    /** All other statistics are available only on the servers. */
     stats: () => ({ userBytesWritten: userBytes.written, userBytesRead: userBytes.read }),
     flush: async () => {},
     close,

@@ -1,6 +1,6 @@
-// Keeps the caches of a measured engine within one budget, so that engines get the same cache
-// size. All but `memory` do so by themselves: it has a setting of its own for its hot values,
-// which a program sets to whatever it can spare.
+// Keeps all caches of a measured engine within `cacheBytes`, so that engines are compared at the
+// same cache size. Every engine except `memory` does this itself. `memory` sizes its hot values
+// with a separate setting, which applications normally set to all the memory they can spare.
 
 import type { EngineModule, EngineOptions } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";
@@ -22,7 +22,10 @@ export async function loadMeasured(name: string): Promise<EngineModule> {
   return { ...engine, open };
 }
 
-/** Settings for an engine whose `cacheBytes` are to cover all its caches; given ones stay. */
+/**
+ * Returns settings that keep all the engine's caches within `cacheBytes`. Explicit settings take
+ * precedence.
+ */
 export function settingsWithin(
   engine: string,
   cacheBytes: number,

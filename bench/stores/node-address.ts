@@ -1,2 +1,2 @@
-/** The address of a node, perhaps with the name of its cluster in front. */
+/** Matches a node address: `HOST:PORT` or `CLUSTER@HOST:PORT`. */
 export const NODE_ADDRESS = /^([\w.-]+@)?[^\s/@]+:\d+$/;

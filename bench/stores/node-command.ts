@@ -1,4 +1,4 @@
-// The command that starts one of the nodes that share this machine.
+// Builds the command line that starts one of several nodes on this machine.
 
 import os from "node:os";
 import { fileURLToPath } from "node:url";
@@ -13,8 +13,9 @@ const ENTRY = fileURLToPath(
 const HELPER_THREADS_MAX = 4;
 
 /**
- * V8 compiles and collects garbage on helper threads. With more of them than the node has cores,
- * they take the time of the thread that answers, and that waits for one that is not running.
+ * V8 compiles and collects garbage on helper threads. Their number is limited to the node's share
+ * of the cores: extra helpers would take CPU time from the main thread, which would also wait for
+ * helpers that are not scheduled.
  */
 export function nodeCommand(
   settingsFile: string,

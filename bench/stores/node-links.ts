@@ -1,8 +1,9 @@
-// The links between the nodes of a cluster on this machine, which can be cut.
+// The links between the nodes of a cluster on this machine, which can be cut to create partitions.
 //
-// All nodes know one address of each, so that an address does not tell who connects. Therefore each
-// node gets an HTTP proxy of its own (faults/peer-proxy.ts), through which it opens its connections
-// to the others; with TLS too, as a proxy passes on what it cannot read. Clients connect directly.
+// A node has the same address for all its peers, so the address does not identify the connecting
+// peer. Each node therefore opens its outgoing connections through its own HTTP proxy
+// (faults/peer-proxy.ts). This also works with TLS, which the proxy tunnels. Clients connect
+// directly.
 
 import { PeerProxy } from "../faults/peer-proxy.ts";
 import { type LinkWorld, ServerLinks } from "../faults/server-links.ts";
@@ -20,9 +21,9 @@ export class NodeLinks {
     this.#links = new ServerLinks(this.#ports, world);
   }
 
-  /** The variables that make a node use its links. */
+  /** Returns the environment variables that make a node connect through its proxy. */
   async envOf(id: string): Promise<Record<string, string>> {
-    // A node that joins has a port that was unknown before.
+    // Refresh the ports, since nodes may have joined.
     for (const node of nodesIn(this.#dir)) this.#ports.set(node.id, portOf(node.address));
     let proxy = this.#proxies.get(id);
     if (proxy === undefined) {
@@ -36,7 +37,7 @@ export class NodeLinks {
     return { RINGBENCH_USE_PROXY: "1", grpc_proxy: proxy.address, ...none };
   }
 
-  /** Nothing passes between these nodes and the others, and no connection closes. */
+  /** Blocks all traffic between these nodes and the rest, without closing any connection. */
   cut(ids: readonly string[]): Promise<void> {
     return this.#links.cut(...ids);
   }

@@ -1,7 +1,7 @@
-// A cluster of processes on this machine, in one folder: `cluster.json`, and for each node a folder
-// with its settings (node.yaml), data, log (log) and process id (pid).
+// Manages a cluster of node processes on this machine. Its folder contains `cluster.json` and one
+// subfolder per node, with the node's settings (node.yaml), data, log (log) and process ID (pid).
 //
-//  I1. After a start, the node serves or its process has ended.
+//  I1. When `startNodeProcess` settles, the node is either serving requests or has been terminated.
 
 import { type ChildProcess, type StdioOptions, spawn, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -34,7 +34,7 @@ export interface ProcessClusterShape {
   /** Prefix of the cluster's name. */
   readonly cluster: string;
   readonly engine: string;
-  /** Settings by the engine's own names. */
+  /** Engine-specific settings. */
   readonly engineSettings?: EngineOptions["settings"];
   readonly cacheBytes: number;
   /** `EngineOptions.scratch` of every store. */
@@ -46,7 +46,9 @@ export interface ProcessClusterShape {
   readonly nodes: Readonly<Record<string, number>>;
   /** First port to try. */
   readonly port: number;
-  /** Whether to use exactly the ports from the first on, instead of the next free ones. */
+  /**
+   * Whether to use exactly the consecutive ports starting at `port`, instead of the next free ones.
+   */
   readonly isPortFixed?: boolean;
   /** Delay of every byte to and from a node in milliseconds, which simulates distance. */
   readonly delayMs: number;
@@ -57,7 +59,10 @@ interface PlacedNode {
   readonly id: string;
   readonly address: string;
   readonly dc: string;
-  /** The node's own port, if `address` is that of a delaying proxy. */
+  /**
+   * Set if the node is behind a proxy that adds a delay. `address` is then the proxy's address, and
+   * `port` is the node's own port.
+   */
   readonly behind?: { readonly port: number; readonly delayMs: number };
 }
 
@@ -68,7 +73,7 @@ const NAME_DIGITS = 8;
 /** Matches the ports of nodes in the files of a cluster. */
 const PORT = /(?<=127\.0\.0\.1:|"port": )\d+/g;
 
-/** Nodes may be started again from another folder. */
+/** Makes module paths absolute, since nodes may be restarted from another working directory. */
 function withAbsoluteModules(settings: EngineOptions["settings"]): EngineOptions["settings"] {
   const absolute = Object.entries(settings).map(([name, value]) => {
     return [name, typeof value === "string" ? absoluteModule(value) : value];
@@ -117,14 +122,20 @@ function newName(prefix: string): string {
     .toString(36)}`;
 }
 
-/** All ports of a cluster. Those behind proxies come last, as `layOut` assigns them. */
+/**
+ * Returns all ports of a cluster in the order in which they were assigned: the advertised ports
+ * first, then those behind proxies.
+ */
 function portsIn(dir: string): readonly { readonly id: string; readonly port: number }[] {
   const nodes = nodesIn(dir);
   const behind = nodes.flatMap((node) => (node.behind ? [{ id: node.id, ...node.behind }] : []));
   return [...nodes.map(({ id, address }) => ({ id, port: portOf(address) })), ...behind];
 }
 
-/** Changes the ports of a stopped cluster. Rejects with ClusterError CLUSTER_SETTINGS if in use. */
+/**
+ * Moves a stopped cluster to the consecutive ports starting at `first`. Rejects with ClusterError
+ * CLUSTER_SETTINGS if any of them is in use.
+ */
 export async function movePorts(dir: string, first: number): Promise<void> {
   const old = portsIn(dir);
   const ports = await portsFrom(first, old.length);
@@ -146,16 +157,19 @@ export async function checkPorts(dir: string): Promise<void> {
   const taken = await takenPorts(own.map(({ port }) => port));
   if (taken.length === 0) return;
   const names = own.filter(({ port }) => taken.includes(port));
-  const what = names.map(({ id, port }) => `${port} of ${id}`).join(", ");
-  const cure = "end what listens there, or give the nodes other ports by --port";
-  throw new ClusterError("CLUSTER_SETTINGS", `ports of ${dir} are taken, ${what}; ${cure}`);
+  const what = names.map(({ id, port }) => `${port} (${id})`).join(", ");
+  const cure = "stop the processes that listen on them, or move the nodes with --port";
+  throw new ClusterError(
+    "CLUSTER_SETTINGS",
+    `ports of the cluster in ${dir} are in use: ${what}; ${cure}`,
+  );
 }
 
 export function portOf(address: string): number {
   return Number(address.split(":").at(-1));
 }
 
-/** Opens the delaying proxies of nodes; the caller must close them with the cluster. */
+/** Opens the proxies that delay the nodes' traffic. The caller must close them with the cluster. */
 export function openWires(dir: string, world: Omit<TcpProxyParts, "target">): Promise<TcpProxy[]> {
   const far = nodesIn(dir).filter(({ behind }) => behind !== undefined);
   return Promise.all(
@@ -172,7 +186,7 @@ export function writeNodes(dir: string, nodes: readonly PlacedNode[]): void {
   saveFile(path.join(dir, NODE_LIST_NAME), `${JSON.stringify({ nodes }, null, 2)}\n`);
 }
 
-/** What `layOut` writes to the settings of a node, and a person may have changed. */
+/** Fields of a generated node.yaml. All are optional, because the user may have edited the file. */
 interface NodeSettings {
   readonly id?: string;
   readonly listen?: string;
@@ -182,7 +196,7 @@ interface NodeSettings {
   readonly cluster?: string;
 }
 
-/** Undefined for a damaged file. */
+/** Returns undefined if the file is missing or corrupt. */
 export function readSettings(file: string): NodeSettings | undefined {
   try {
     const settings: unknown = parse(fs.readFileSync(file, "utf8"));
@@ -193,8 +207,8 @@ export function readSettings(file: string): NodeSettings | undefined {
 }
 
 /**
- * What `cluster.json` must have had, from the settings of each node. Undefined if they do not tell
- * all: nothing else has the delay of a node behind a proxy.
+ * Reconstructs the node list of `cluster.json` from the nodes' settings. Returns undefined if they
+ * are insufficient, for example because the delay of a node behind a proxy is stored nowhere else.
  */
 export function nodesBySettings(dir: string): readonly PlacedNode[] | undefined {
   const files = fs.readdirSync(dir).map((id) => path.join(dir, id, SETTINGS_NAME));
@@ -209,7 +223,7 @@ export function nodesBySettings(dir: string): readonly PlacedNode[] | undefined 
   return known.length > 0 && known.length === nodes.length ? known : undefined;
 }
 
-/** The real path of a node's settings, which does not depend on how the folder was named. */
+/** Returns the real path of a node's settings file, which is the same however `dir` was spelled. */
 function settingsOf(dir: string, id: string): string {
   return path.join(fs.realpathSync(dir), id, SETTINGS_NAME);
 }
@@ -219,15 +233,15 @@ export function nodesIn(dir: string): readonly PlacedNode[] {
   try {
     return JSON.parse(fs.readFileSync(path.join(dir, NODE_LIST_NAME), "utf8")).nodes;
   } catch {
-    const cure = "make one with `ringbench cluster up --dir`";
-    throw new ClusterError("CLUSTER_SETTINGS", `${dir} has no cluster: ${cure}`);
+    const cure = "create one with `ringbench cluster up --dir`";
+    throw new ClusterError("CLUSTER_SETTINGS", `${dir} contains no cluster: ${cure}`);
   }
 }
 
 /**
- * The folder of a node's data. `layOut` writes the path as the user gave it, which is wrong from
- * another working directory or after the folder was moved; such a path is replaced here. Paths
- * written by the user are kept.
+ * Returns a node's data folder. A generated settings file contains the path as it was given on the
+ * command line, which is wrong in another working directory or after the folder has moved, so such
+ * a path is corrected here. A custom path that the user put in the file is kept.
  */
 function dataOf(dir: string, id: string): string {
   const own = path.resolve(dir, id, "data");
@@ -238,17 +252,23 @@ function dataOf(dir: string, id: string): string {
 }
 
 interface NodeParent {
-  /** Serves requests of the node to this process; without it, the node cannot send any. */
+  /**
+   * Called with the node's process, to serve its IPC requests. Without it, the node has no IPC
+   * channel.
+   */
   readonly onChild?: (child: ChildProcess) => void;
-  /** Whether the node ends with this process, even after kill -9. */
+  /** Whether the node exits when this process does, even after kill -9. */
   readonly isTied?: boolean;
-  /** Variables for a node beside those of this process. */
+  /** Returns environment variables for a node, in addition to those of this process. */
   readonly envOf?: (id: string) => Promise<Readonly<Record<string, string>>>;
   /** Limits the memory of each node. Default: no limits. */
   readonly groups?: MemoryGroups;
 }
 
-/** Resolves once the node serves. Rejects with ClusterError and the last lines of its log. */
+/**
+ * Resolves once the node is serving requests. Otherwise rejects with a ClusterError that includes
+ * the last lines of the node's log.
+ */
 export async function startNodeProcess(
   dir: string,
   id: string,
@@ -259,16 +279,17 @@ export async function startNodeProcess(
     const known = nodesIn(dir)
       .map((node) => node.id)
       .join(", ");
-    throw new ClusterError("CLUSTER_SETTINGS", `${dir} has no node ${id}: there are ${known}`);
+    throw new ClusterError("CLUSTER_SETTINGS", `${dir} has no node ${id}: its nodes are ${known}`);
   }
   const running = pidOf(dir, id);
   if (running !== undefined) {
-    throw new ClusterError("CLUSTER_SETTINGS", `${id} runs already, as process ${running}`);
+    throw new ClusterError("CLUSTER_SETTINGS", `${id} is already running as process ${running}`);
   }
   const own = await envOf(id);
   const log = fs.openSync(path.join(home, "log"), "a");
   const words = nodeCommand(settingsOf(dir, id), nodesIn(dir).length);
-  // The pipe closes with this process, and the node ends when the pipe closes.
+  // The node's standard input closes when this process exits, and `--until-eof` makes the node exit
+  // then.
   if (isTied) words.push("--until-eof");
   const ipc = onChild === undefined ? [] : ["ipc"];
   const stdio = [isTied ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
@@ -294,7 +315,7 @@ export async function startNodeProcess(
   }
 }
 
-/** The first line that a process prints. Rejects if it ends before. */
+/** Resolves to the first line that a process prints. Rejects if the process exits first. */
 export function firstLine(
   output: NodeJS.ReadableStream,
   child: ReturnType<typeof spawn>,
@@ -306,16 +327,16 @@ export function firstLine(
       text += chunk;
       if (text.includes("\n")) resolve(text.split("\n")[0]!);
     });
-    child.once("exit", () => reject(new Error("ended before it served")));
+    child.once("exit", () => reject(new Error("exited before it was ready")));
     child.once("error", reject);
   });
 }
 
 /**
- * The process id of a node; undefined when it is not running. Since another process may have the
- * same id by now, it is valid only if its command line has the settings of this node.
+ * Returns the process ID of a node, or undefined if the node is not running. Since IDs are reused,
+ * the process counts only if its command line names this node's settings file.
  *
- * Throws ClusterError CLUSTER_SETTINGS if command lines of processes cannot be read.
+ * Throws ClusterError CLUSTER_SETTINGS if the command line cannot be read.
  */
 export function pidOf(dir: string, id: string): number | undefined {
   const file = path.join(dir, id, "pid");
@@ -339,7 +360,7 @@ export function isThere(pid: number): boolean {
   }
 }
 
-/** The command line of a process; "" when it has ended. */
+/** Returns the command line of a process, or "" if it has exited. */
 function commandOf(pid: number): string {
   if (fs.existsSync("/proc/self/cmdline")) {
     try {
@@ -352,11 +373,14 @@ function commandOf(pid: number): string {
   const { error, stdout, stderr } = spawnSync("ps", words, { encoding: "utf8" });
   const why = error?.message ?? stderr.trim();
   if (why === "") return stdout;
-  const what = `nothing tells whether process ${pid} is a node: ${why}`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${what}; see that \`ps\` works`);
+  const what = `cannot determine whether process ${pid} is a node: ${why}`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${what}; check that \`ps\` works`);
 }
 
-/** Compares only ASCII characters, since `ps` may replace others. */
+/**
+ * Whether `command` contains `part`. Compares only printable ASCII characters, since `ps` may
+ * replace others.
+ */
 function isWithin(command: string, part: string): boolean {
   let from = 0;
   return part.split(/[^ -~]+/).every((text) => {
@@ -368,7 +392,7 @@ function isWithin(command: string, part: string): boolean {
 
 const STOPPED = "stopped";
 
-/** Tells `cluster up`, which watches the nodes, whether they were stopped on purpose. */
+/** Records whether the nodes were stopped deliberately, for `cluster up`, which monitors them. */
 export function setStopped(dir: string, isStopped: boolean): void {
   if (isStopped) fs.writeFileSync(path.join(dir, STOPPED), "");
   else fs.rmSync(path.join(dir, STOPPED), { force: true });
@@ -379,15 +403,16 @@ export function isStopped(dir: string): boolean {
 }
 
 const STOP_EVERY_MS = 50;
-/** Time limit in milliseconds, after which nodes are killed. */
+/** The time that nodes have to shut down before they are killed. */
 const STOP_MS = 20_000;
-/** Time limit in milliseconds for nodes that were killed, whose disk may hold them up. */
+/** The time to wait for killed nodes to exit, which blocked disk I/O can delay. */
 const KILL_MS = 10_000;
 
 /**
- * Shuts down all nodes of the folder, and kills those that exceed the time limit. Rejects with
- * ClusterError CLUSTER_SETTINGS that names each node that still runs, once all others have ended.
- * @param signal SIGKILL ends them at once, including paused nodes.
+ * Shuts down all nodes in the folder, and kills those that exceed the time limit. If some cannot be
+ * stopped, waits for the rest and then rejects with a ClusterError CLUSTER_SETTINGS that names
+ * them.
+ * @param signal SIGKILL terminates the nodes immediately, including suspended ones.
  */
 export async function stopAll(
   dir: string,
@@ -395,7 +420,7 @@ export async function stopAll(
   signal: "SIGTERM" | "SIGKILL" = "SIGTERM",
 ): Promise<void> {
   const ids = nodesIn(dir).map(({ id }) => id);
-  /** Why a node cannot be ended, by its name. */
+  /** The reason why a node could not be stopped, by node ID. */
   const refusals = new Map<string, string>();
   const end = (id: string, by: NodeJS.Signals): void => {
     try {
@@ -410,8 +435,9 @@ export async function stopAll(
     if (left.length === 0) break;
     if (waitedMs >= STOP_MS) for (const id of left) end(id, "SIGKILL");
     if (waitedMs >= STOP_MS + KILL_MS) {
-      const why = "was killed and has not ended: see whether its disk answers, and try again";
-      for (const id of left) refusals.set(id, `${id}, process ${pidOf(dir, id)}, ${why}`);
+      const why =
+        "was killed but has not exited: check whether its disk is responding, and try again";
+      for (const id of left) refusals.set(id, `${id} (process ${pidOf(dir, id)}) ${why}`);
     }
     await sleep(STOP_EVERY_MS);
   }
@@ -421,8 +447,9 @@ export async function stopAll(
 }
 
 /**
- * The nodes of the folder that answer at their addresses. After `stopAll` these are processes that
- * the folder does not know: somebody started them by hand, or has moved or copied the folder.
+ * Returns the nodes of the folder that respond at their addresses. After `stopAll`, these are
+ * processes without a matching pid file: they were started manually, or the folder was moved or
+ * copied.
  */
 export async function answering(dir: string): Promise<readonly PlacedNode[]> {
   const nodes = nodesIn(dir);
@@ -448,14 +475,14 @@ function endNode(dir: string, id: string, signal: NodeJS.Signals): void {
     process.kill(pid, signal);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EPERM") return;
-    const what = `${id}, process ${pid}, is another user's`;
-    throw new ClusterError("CLUSTER_SETTINGS", `${what}: end it as that user`);
+    const what = `${id} (process ${pid}) belongs to another user`;
+    throw new ClusterError("CLUSTER_SETTINGS", `${what}: stop it as that user`);
   }
 }
 
 /**
- * Starts new nodes that know the others but are not yet on the ring. Returns those that started.
- * Rejects with the errors of `startNodeProcess` if none did.
+ * Starts new nodes with the existing nodes as seeds, without adding them to the ring. Returns the
+ * nodes that started. If none did, rejects with the error of `startNodeProcess`.
  */
 export async function addNodes(
   dir: string,
@@ -472,7 +499,7 @@ export async function addNodes(
     address: `${HOST}:${port}`,
     dc,
   }));
-  // Names are never reused, even if the start fails.
+  // Record the nodes first, so that their IDs are never reused, even if they fail to start.
   writeNodes(dir, [...nodes, ...added]);
   const {
     nodes: _,
@@ -495,7 +522,7 @@ export async function addNodes(
   return all.filter((each) => each.status === "fulfilled").map(({ value }) => value);
 }
 
-/** Removes the data of a stopped node, like a replaced disk. */
+/** Deletes the data of a stopped node, as if its disk had been replaced. */
 export function loseData(dir: string, id: string): void {
   fs.rmSync(path.join(dir, id, "data"), { recursive: true, force: true });
 }
@@ -511,21 +538,26 @@ export async function removeNode(dir: string, id: string): Promise<void> {
 }
 
 const ASK_EVERY_MS = 50;
-/** Limits the wait, since nodes may take long to restore lost data, and serve in the meantime. */
+/**
+ * Limits the wait, since nodes may need a long time to rebuild lost data, and can serve requests
+ * meanwhile.
+ */
 const TRIES = 200;
 
 type Part = Pick<StatusResponse, "lacking" | "unreached">;
 
-/** State of a node that answers, but gives no details without a token. */
+/**
+ * The status assumed for a node that responds, but withholds details from clients without a token.
+ */
 const UNTOLD: Part = { lacking: [], unreached: [] };
 
 /**
- * Waits until nodes that were started together reach each other, and know that none of them has
- * lost data. Before that, a node does not answer for its replicas, so the loss of another one could
- * cause errors.
+ * Waits until nodes that were started together can reach each other, and each has confirmed that it
+ * is not missing data. Until then a node does not serve requests for its replicas, so the loss of
+ * another node could cause errors.
  *
- * @param hasEnded whether a node has ended, so that it is not waited for.
- * @returns a sentence for each missing connection; none when all nodes reach each other.
+ * @param hasEnded whether a node has exited, and so need not be waited for.
+ * @returns one message per missing connection; empty if all nodes can reach each other.
  */
 export async function untilWhole(
   timer: Timer,
@@ -539,9 +571,9 @@ export async function untilWhole(
     const states = await Promise.all(admins.map(partOf));
     apart = nodes.flatMap(({ id }, i) => {
       const state = states[i];
-      if (state === undefined) return hasEnded(id) ? [] : [`${id} does not answer`];
+      if (state === undefined) return hasEnded(id) ? [] : [`${id} is not responding`];
       const missed = state.unreached.filter((other) => !hasEnded(other));
-      return missed.map((other) => `${id} does not reach ${other}`);
+      return missed.map((other) => `${id} cannot reach ${other}`);
     });
     const isWhole = states.every((state) => state === undefined || state.lacking.length === 0);
     if (apart.length === 0 && isWhole) break;
@@ -551,17 +583,23 @@ export async function untilWhole(
   return apart;
 }
 
-/** Undefined when the node does not answer. */
+/** Returns undefined if the node does not respond. */
 function partOf(admin: AdminClient): Promise<Part | undefined> {
   return admin.status().catch(({ code }: ClusterError) => {
     return code === "CLUSTER_REFUSED" ? UNTOLD : undefined;
   });
 }
 
-/** The last request of any node. Requests run in turn: two at once would get the same ports. */
+/**
+ * The most recent request from any node. Requests run one at a time, because concurrent requests
+ * would choose the same ports.
+ */
 let last: Promise<unknown> = Promise.resolve();
 
-/** Starts and stops nodes on request of a node (process-provider.ts), one request at a time. */
+/**
+ * Starts and stops nodes at the request of a node's autoscaler (process-provider.ts), one request
+ * at a time.
+ */
 export function serveProvider(child: ChildProcess, dir: string): void {
   const serve = async (request: ProviderRequest): Promise<readonly RingNode[]> => {
     if (!("stop" in request)) {

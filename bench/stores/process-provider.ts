@@ -1,9 +1,10 @@
-// Provides processes as machines for the autoscaler: a node asks its parent process for more nodes,
-// which starts and stops them in the same folder (`serveProvider` in process-cluster.ts).
+// An autoscaler provider that uses local processes as machines. A node sends requests to its parent
+// process, which starts and stops nodes in the same folder (`serveProvider` in process-cluster.ts).
 
 import type { Provider, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";
 
+/** Starts `start` nodes in the data centre and racks of `wish`, or stops the node `stop`. */
 export type ProviderRequest =
   | { readonly id: number; readonly start: number; readonly wish: Wish }
   | { readonly id: number; readonly stop: string };
@@ -14,7 +15,7 @@ export interface ProviderReply {
   readonly error?: string;
 }
 
-/** Undefined when the parent of this process cannot start nodes. */
+/** Returns undefined if this process has no IPC channel to its parent. */
 export function parentProvider(): Provider | undefined {
   if (process.send === undefined) return undefined;
   const waiting = new Map<number, PromiseWithResolvers<readonly RingNode[]>>();
@@ -25,7 +26,8 @@ export function parentProvider(): Provider | undefined {
     waiting.delete(id);
   });
   process.on("disconnect", () => {
-    for (const each of waiting.values()) each.reject(new Error("who starts nodes is gone"));
+    for (const each of waiting.values())
+      each.reject(new Error("the parent process that starts nodes has disconnected"));
   });
   // The channel must not keep the node alive.
   process.channel?.unref();

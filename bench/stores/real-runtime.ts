@@ -6,7 +6,7 @@ import { Random } from "../../workloads/random.ts";
 import type { Timer } from "../measure/timer.ts";
 import { fineWallClock } from "./fine-wall-clock.ts";
 
-/** Only the simulation uses probes and planted bugs. */
+/** Only the simulation uses probes and deliberately injected bugs. */
 const NO_PROBES: NodeProbes = {
   buggify: () => false,
   mark: () => {},
@@ -22,14 +22,17 @@ export interface RealParts {
 let made = 0;
 
 /**
- * Returns a unique random stream, independent of other calls, processes and the seed of the
- * workload. Unique names are drawn from it.
+ * Returns a unique random stream, independent of other calls, other processes and the workload's
+ * seed. It is used to generate unique names.
  */
 export function uniqueRandom(label: string): Random {
   return new Random(wallClockMs()).split(process.pid).split(++made).split(label);
 }
 
-/** Clients draw their names from the random stream, which must therefore be unique. */
+/**
+ * Creates a runtime with a unique random stream, which is required because clients draw their IDs
+ * from it.
+ */
 export function realRuntime(nodeId: NodeId, network: NodeNetwork, parts: RealParts): Runtime {
   return { ...realWorld(nodeId, parts), network };
 }

@@ -1,4 +1,4 @@
-// Measures a cluster of other processes as a store.
+// Wraps a cluster that runs in other processes as a store that can be measured.
 
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
@@ -29,13 +29,13 @@ export class PeerEvents {
     if (isThere) this.#away.delete(node);
     else this.#away.set(node, id);
     const phase = isThere ? "end" : "begin";
-    this.onEvent({ kind: "node-away", phase, id, detail: `this client does not reach ${node}` });
+    this.onEvent({ kind: "node-away", phase, id, detail: `this client cannot reach ${node}` });
   };
 }
 
 /**
  * @param connections one for each data centre with clients (`clientCentres`).
- * @param cluster settings for requests, with the cluster's own nodes, N and conflicts.
+ * @param cluster settings for requests, with the running cluster's node count, N and conflict mode.
  */
 export function remoteClusterModule(
   connections: readonly Connection[],
@@ -49,10 +49,11 @@ export function remoteClusterModule(
     name: clusterLabel("cluster", cluster),
     version: ringbenchVersion,
     supports,
-    notes: [`${totalOf(cluster.nodes)} nodes, each a process of its own, asked over gRPC streams`],
+    notes: [`${totalOf(cluster.nodes)} nodes, each in its own process, accessed over gRPC streams`],
     cluster: clusterSettings(cluster),
     open: async ({ onEvent }) => {
-      // Watches accept events of any kind.
+      // The cast is safe: the run's event listeners accept any kind of event, not only engine
+      // events.
       peers.onEvent = onEvent as (event: WatchedEvent) => void;
       return measuredElsewhere({
         supports,

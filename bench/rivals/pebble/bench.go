@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// Puts of `fillbatch` in one commit.
+	// Number of puts per commit in `fillbatch`.
 	batchSize = 1000
-	// `fillsync` has so many times fewer keys and operations.
+	// `fillsync` divides the number of keys and operations by this factor.
 	syncDivisor = 1000
 )
 
-// The benchmarks have the names and the meaning that they have in db_bench.
+// benchRun runs the benchmarks, which have the same names and semantics as in db_bench.
 type benchRun struct {
 	*settings
 	db     *pebble.DB
@@ -24,7 +24,7 @@ type benchRun struct {
 	values *values
 	// One stream for all benchmarks, so that reads do not repeat the order of the writes.
 	random random
-	// Where reads put the value of a record.
+	// Reads copy each value into this buffer.
 	copied []byte
 }
 
@@ -41,12 +41,12 @@ func bench(s *settings) error {
 		return err
 	}
 	for _, name := range strings.Split(s.benchmarks, ",") {
-		// Tells that the benchmark before has ended; a wait belongs to it.
+		// This line marks the end of the previous benchmark, which includes any compaction wait.
 		if name != "waitforcompaction" {
 			fmt.Printf("DB path: [%s]\n", s.db)
 		}
 		if strings.HasPrefix(name, "fill") {
-			if err := b.empty(); err != nil {
+			if err := b.recreate(); err != nil {
 				return err
 			}
 		}
@@ -58,14 +58,14 @@ func bench(s *settings) error {
 	return b.db.Close()
 }
 
-// printSettings prints lines of a name and a value, up to a line of dashes.
+// printSettings prints one "name: value" line per setting, followed by a line of dashes.
 func printSettings(s *settings) {
-	compression, how := "snappy, since it has no lz4", commit
+	compression, commitMode := "snappy, since Pebble does not support lz4", commit
 	if s.compressionType == "none" {
 		compression = "none"
 	}
 	if s.sync {
-		how = "each write is synced"
+		commitMode = "each write is synced"
 	}
 	fmt.Printf("%s: version %s\n", name, pebbleVersion())
 	fmt.Printf("Keys: %d bytes each\n", s.keySize)
@@ -75,11 +75,11 @@ func printSettings(s *settings) {
 	fmt.Printf("Cache: %d bytes, and memtables of %d\n", s.cacheSize, s.writeBufferSize)
 	fmt.Printf("Compression: %s\n", compression)
 	fmt.Printf("Filter bits per key: %g\n", s.bloomBits)
-	fmt.Printf("Commit: %s\n", how)
+	fmt.Printf("Commit: %s\n", commitMode)
 	fmt.Println("------------------------------------------------")
 }
 
-func (b *benchRun) empty() error {
+func (b *benchRun) recreate() error {
 	if err := b.db.Close(); err != nil {
 		return err
 	}
@@ -91,77 +91,77 @@ func (b *benchRun) empty() error {
 	return err
 }
 
-func (b *benchRun) run(what string) error {
-	drawn := func(keys int64) func(int64) int64 {
+func (b *benchRun) run(benchmark string) error {
+	randomOrder := func(keys int64) func(int64) int64 {
 		return func(int64) int64 { return b.random.below(keys) }
 	}
-	switch what {
+	switch benchmark {
 	case "fillseq":
-		return b.put(what, b.writes, func(turn int64) int64 { return turn % b.num })
+		return b.put(benchmark, b.writes, func(index int64) int64 { return index % b.num })
 	case "fillrandom", "overwrite":
-		return b.put(what, b.writes, drawn(b.num))
+		return b.put(benchmark, b.writes, randomOrder(b.num))
 	case "filluniquerandom":
-		return b.put(what, b.num, scattered(b.num))
+		return b.put(benchmark, b.num, scatteredOrder(b.num))
 	case "fillsync":
 		// Without --writes, db_bench has as many operations as keys.
 		keys := max(b.num/syncDivisor, 1)
 		before := b.sync
 		b.sync = true
 		defer func() { b.sync = before }()
-		return b.put(what, min(b.writes, keys), drawn(keys))
+		return b.put(benchmark, min(b.writes, keys), randomOrder(keys))
 	case "fillbatch":
-		return b.putBatches(what)
+		return b.putBatches(benchmark)
 	case "deleterandom":
-		return b.remove(what)
+		return b.remove(benchmark)
 	case "readrandom":
-		return b.get(what, 0)
+		return b.get(benchmark, 0)
 	case "readmissing":
-		return b.get(what, 1)
+		return b.get(benchmark, 1)
 	case "readseq", "readreverse":
-		return b.pass(what)
+		return b.scan(benchmark)
 	case "seekrandom":
-		return b.seek(what)
+		return b.seek(benchmark)
 	case "compact":
-		f := begin(b.settings)
+		st := startStats(b.settings)
 		if err := compact(b.db, b.settings); err != nil {
 			return err
 		}
-		f.ended(1)
-		f.print(what, "op", "")
+		st.finishOps(1)
+		st.print(benchmark, "op", "")
 		return nil
 	case "waitforcompaction":
-		f := begin(&settings{})
-		idle := rest(b.db)
-		f.ended(1)
-		f.start = f.start.Add(idle)
-		f.print(what, "op", "")
+		st := startStats(&settings{})
+		idle := waitUntilIdle(b.db)
+		st.finishOps(1)
+		st.start = st.start.Add(idle)
+		st.print(benchmark, "op", "")
 		return nil
 	case "stats":
-		// RocksDB prints figures of its own here.
+		// db_bench prints RocksDB's internal statistics here; there is no equivalent.
 		return nil
 	}
-	return fmt.Errorf("%s has no benchmark %s: leave it out", name, what)
+	return fmt.Errorf("%s has no benchmark %s: remove it from --benchmarks", name, benchmark)
 }
 
-func (b *benchRun) put(what string, count int64, numberOf func(turn int64) int64) error {
+func (b *benchRun) put(benchmark string, count int64, keyNumber func(index int64) int64) error {
 	key := newKey(b.keySize)
-	f := begin(b.settings)
-	for turn := range count {
-		setKey(key, numberOf(turn))
+	st := startStats(b.settings)
+	for index := range count {
+		setKey(key, keyNumber(index))
 		value := b.values.next()
 		if err := b.db.Set(key, value, pebble.Sync); err != nil {
 			return err
 		}
-		f.bytes += int64(len(key) + len(value))
-		f.ended(1)
+		st.bytes += int64(len(key) + len(value))
+		st.finishOps(1)
 	}
-	f.print(what, "write", "")
+	st.print(benchmark, "write", "")
 	return nil
 }
 
-func (b *benchRun) putBatches(what string) error {
+func (b *benchRun) putBatches(benchmark string) error {
 	key := newKey(b.keySize)
-	f := begin(b.settings)
+	st := startStats(b.settings)
 	for first := int64(0); first < b.writes; first += batchSize {
 		size := min(batchSize, b.writes-first)
 		batch := b.db.NewBatch()
@@ -177,73 +177,73 @@ func (b *benchRun) putBatches(what string) error {
 		if err := batch.Close(); err != nil {
 			return err
 		}
-		f.bytes += size * int64(b.keySize+b.valueSize)
-		f.ended(size)
+		st.bytes += size * int64(b.keySize+b.valueSize)
+		st.finishOps(size)
 	}
-	f.print(what, "write", "")
+	st.print(benchmark, "write", "")
 	return nil
 }
 
-func (b *benchRun) remove(what string) error {
+func (b *benchRun) remove(benchmark string) error {
 	key := newKey(b.keySize)
-	f := begin(b.settings)
+	st := startStats(b.settings)
 	for range b.deletes {
 		setKey(key, b.random.below(b.num))
 		if err := b.db.Delete(key, pebble.Sync); err != nil {
 			return err
 		}
-		f.ended(1)
+		st.finishOps(1)
 	}
-	f.print(what, "delete", "")
+	st.print(benchmark, "delete", "")
 	return nil
 }
 
-// get reads keys that are longer than those of the records by so many bytes. DB.Get would leave out
-// the filters of the last level, and so read blocks for keys that are not there.
-func (b *benchRun) get(what string, extra int) error {
+// get reads random keys that are `extra` bytes longer than the stored keys. It uses an iterator,
+// because DB.Get skips the last level's Bloom filters and so reads blocks for missing keys.
+func (b *benchRun) get(benchmark string, extra int) error {
 	key := newKey(b.keySize + extra)
 	hits := 0
-	f := begin(b.settings)
+	st := startStats(b.settings)
 	records, err := b.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return err
 	}
 	for range b.reads {
 		setKey(key, b.random.below(b.num))
-		// The prefix is the whole key.
+		// The prefix is the entire key.
 		if records.SeekPrefixGE(key) {
-			f.bytes += b.keep(records.Key(), records.Value())
+			st.bytes += b.copyValue(records.Key(), records.Value())
 			hits++
 		}
-		f.ended(1)
+		st.finishOps(1)
 	}
-	f.print(what, "read", fmt.Sprintf(" (%d of %d found)", hits, b.reads))
+	st.print(benchmark, "read", fmt.Sprintf(" (%d of %d found)", hits, b.reads))
 	return records.Close()
 }
 
-// pass moves one cursor over all records, each of which counts as an operation.
-func (b *benchRun) pass(what string) error {
-	f := begin(b.settings)
+// scan iterates over the records with one cursor. Each record counts as an operation.
+func (b *benchRun) scan(benchmark string) error {
+	st := startStats(b.settings)
 	records, err := b.db.NewIter(nil)
 	if err != nil {
 		return err
 	}
 	first, next := records.First, records.Next
-	if what == "readreverse" {
+	if benchmark == "readreverse" {
 		first, next = records.Last, records.Prev
 	}
-	for valid := first(); valid && f.operations < b.reads; valid = next() {
-		f.bytes += b.keep(records.Key(), records.Value())
-		f.ended(1)
+	for valid := first(); valid && st.operations < b.reads; valid = next() {
+		st.bytes += b.copyValue(records.Key(), records.Value())
+		st.finishOps(1)
 	}
-	f.print(what, "read", "")
+	st.print(benchmark, "read", "")
 	return records.Close()
 }
 
-func (b *benchRun) seek(what string) error {
+func (b *benchRun) seek(benchmark string) error {
 	key := newKey(b.keySize)
 	hits := 0
-	f := begin(b.settings)
+	st := startStats(b.settings)
 	for range b.reads {
 		setKey(key, b.random.below(b.num))
 		records, err := b.db.NewIter(nil)
@@ -254,9 +254,9 @@ func (b *benchRun) seek(what string) error {
 		if valid && bytes.Equal(records.Key(), key) {
 			hits++
 		}
-		// Without --seek_nexts, db_bench looks at the key alone.
+		// Without --seek_nexts, db_bench reads only the key that the seek found.
 		for left := max(b.seekNexts, 1); valid && left > 0; left-- {
-			f.bytes += b.keep(records.Key(), records.Value())
+			st.bytes += b.copyValue(records.Key(), records.Value())
 			if left > 1 {
 				valid = records.Next()
 			}
@@ -264,20 +264,21 @@ func (b *benchRun) seek(what string) error {
 		if err := records.Close(); err != nil {
 			return err
 		}
-		f.ended(1)
+		st.finishOps(1)
 	}
-	f.print(what, "seek", fmt.Sprintf(" (%d of %d found)", hits, b.reads))
+	st.print(benchmark, "seek", fmt.Sprintf(" (%d of %d found)", hits, b.reads))
 	return nil
 }
 
-// keep copies a value to where the caller owns it, and returns the bytes of the record.
-func (b *benchRun) keep(key, value []byte) int64 {
+// copyValue copies a value into the benchmark's buffer, and returns the record's size in bytes.
+func (b *benchRun) copyValue(key, value []byte) int64 {
 	b.copied = append(b.copied[:0], value...)
 	return int64(len(key) + len(value))
 }
 
-// scattered visits each number below keys once, far from the one before.
-func scattered(keys int64) func(turn int64) int64 {
+// scatteredOrder returns a function that yields each number below `keys` exactly once, each far
+// from the previous one.
+func scatteredOrder(keys int64) func(index int64) int64 {
 	step := max(int64(float64(keys)*0.618), 1)
 	for !coprime(step, keys) {
 		step++

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Progress is looked at after so many operations.
+// Number of operations between checks whether a progress line is due.
 const tickOperations = 1000
 
-// figures times the operations of a benchmark, and prints them as db_bench does.
-type figures struct {
+// stats times the operations of a benchmark, and prints the results in db_bench's format.
+type stats struct {
 	start      time.Time
 	last       time.Time
 	operations int64
@@ -23,72 +23,73 @@ type figures struct {
 	tickOperations int64
 }
 
-func begin(s *settings) *figures {
+func startStats(s *settings) *stats {
 	now := time.Now()
-	f := &figures{start: now, last: now, tickAt: now}
-	f.tickEvery = time.Duration(s.tickSeconds) * time.Second
+	st := &stats{start: now, last: now, tickAt: now}
+	st.tickEvery = time.Duration(s.tickSeconds) * time.Second
 	if s.histogram {
-		f.histogram = &histogram{}
+		st.histogram = &histogram{}
 	}
-	return f
+	return st
 }
 
-// ended is called after each call of the store, which counts as so many operations.
-func (f *figures) ended(operations int64) {
-	before := f.operations
-	f.operations += operations
-	if f.histogram != nil {
+// finishOps records a completed call to the store, which counts as the given number of operations.
+func (st *stats) finishOps(operations int64) {
+	before := st.operations
+	st.operations += operations
+	if st.histogram != nil {
 		now := time.Now()
-		f.histogram.add(now.Sub(f.last).Microseconds())
-		f.last = now
+		st.histogram.add(now.Sub(st.last).Microseconds())
+		st.last = now
 	}
-	if f.tickEvery > 0 && before/tickOperations != f.operations/tickOperations {
-		f.tick()
+	if st.tickEvery > 0 && before/tickOperations != st.operations/tickOperations {
+		st.tick()
 	}
 }
 
-func (f *figures) tick() {
-	part := time.Since(f.tickAt)
-	if part < f.tickEvery {
+func (st *stats) tick() {
+	interval := time.Since(st.tickAt)
+	if interval < st.tickEvery {
 		return
 	}
-	whole := time.Since(f.start).Seconds()
-	done := f.operations - f.tickOperations
+	elapsed := time.Since(st.start).Seconds()
+	done := st.operations - st.tickOperations
 	fmt.Fprintf(os.Stderr,
 		"... thread 0: (%d,%d) ops and (%.1f,%.1f) ops/second in (%.6f,%.6f) seconds\n",
-		done, f.operations, float64(done)/part.Seconds(), float64(f.operations)/whole,
-		part.Seconds(), whole)
-	f.tickAt = time.Now()
-	f.tickOperations = f.operations
+		done, st.operations, float64(done)/interval.Seconds(), float64(st.operations)/elapsed,
+		interval.Seconds(), elapsed)
+	st.tickAt = time.Now()
+	st.tickOperations = st.operations
 }
 
-// print names the operation for the histogram; found is "" where nothing is looked for.
-func (f *figures) print(name, what, found string) {
-	seconds := time.Since(f.start).Seconds()
-	count := float64(f.operations)
+// print prints the result line and the histogram. `operation` labels the histogram, and `found` is
+// the hit count suffix, or "" for benchmarks without lookups.
+func (st *stats) print(name, operation, found string) {
+	seconds := time.Since(st.start).Seconds()
+	count := float64(st.operations)
 	fmt.Printf("%-12s : %11.3f micros/op %.0f ops/sec %.3f seconds %d operations; %6.1f MB/s%s\n",
-		name, 1e6*seconds/max(count, 1), count/seconds, seconds, f.operations,
-		float64(f.bytes)/seconds/(1<<20), found)
-	if f.histogram != nil {
-		f.histogram.print(what)
+		name, 1e6*seconds/max(count, 1), count/seconds, seconds, st.operations,
+		float64(st.bytes)/seconds/(1<<20), found)
+	if st.histogram != nil {
+		st.histogram.print(operation)
 	}
 }
 
-// histogram counts operations by whole microseconds, in buckets that are each 1.5 times as wide as
-// the one before.
+// histogram counts operations by latency in integer microseconds. Each bucket is 1.5 times as wide
+// as the previous one.
 type histogram struct {
 	counts               [64]int64
 	count, sum, min, max int64
 }
 
-// wider returns the upper limit of the next bucket, which includes it.
-func wider(limit int64) int64 {
+// nextLimit returns the inclusive upper bound of the next bucket.
+func nextLimit(limit int64) int64 {
 	return max(limit*3/2, limit+1)
 }
 
 func (h *histogram) add(micros int64) {
 	bucket := 0
-	for limit := int64(1); micros > limit; limit = wider(limit) {
+	for limit := int64(1); micros > limit; limit = nextLimit(limit) {
 		bucket++
 	}
 	h.counts[bucket]++
@@ -100,12 +101,12 @@ func (h *histogram) add(micros int64) {
 	h.sum += micros
 }
 
-func (h *histogram) print(what string) {
-	fmt.Printf("Microseconds per %s:\n", what)
+func (h *histogram) print(operation string) {
+	fmt.Printf("Microseconds per %s:\n", operation)
 	fmt.Printf("Count: %d Average: %.4f\n", h.count, float64(h.sum)/float64(max(h.count, 1)))
 	fmt.Printf("Min: %d  Max: %d\n", h.min, h.max)
 	from, open := int64(0), "["
-	for limit, i := int64(1), 0; i < len(h.counts); limit, i = wider(limit), i+1 {
+	for limit, i := int64(1), 0; i < len(h.counts); limit, i = nextLimit(limit), i+1 {
 		if h.counts[i] > 0 {
 			fmt.Printf("%s %7d, %7d ] %8d\n", open, from, limit, h.counts[i])
 		}

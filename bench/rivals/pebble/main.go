@@ -1,5 +1,6 @@
-// Runs the benchmarks of db_bench on Pebble, and prints the lines of db_bench, so that
-// `ringbench engines --rival` can put it into its table. The program in ../rust is its twin.
+// Runs the benchmarks of db_bench on Pebble, and prints results in db_bench's format, so that
+// `ringbench engines --rival` can include them in its table. The program in ../rust does the same
+// for other stores.
 package main
 
 import (
@@ -12,7 +13,7 @@ import (
 
 const name = "pebble"
 
-// Flags of db_bench that have a meaning for this store; package flag refuses any other by name.
+// settings holds the db_bench flags that apply to Pebble. Package flag rejects all others.
 type settings struct {
 	benchmarks       string
 	db               string
@@ -46,7 +47,7 @@ func main() {
 func run() error {
 	var s settings
 	flag.StringVar(&s.benchmarks, "benchmarks", "fillrandom,readrandom,readseq", "")
-	flag.StringVar(&s.db, "db", os.TempDir()+"/ringbench-pebble", "folder of the data")
+	flag.StringVar(&s.db, "db", os.TempDir()+"/ringbench-pebble", "data directory")
 	flag.BoolVar(&s.useExisting, "use_existing_db", false, "")
 	flag.Int64Var(&s.num, "num", 1_000_000, "keys")
 	flag.Int64Var(&s.reads, "reads", -1, "")
@@ -56,17 +57,17 @@ func run() error {
 	flag.IntVar(&s.valueSize, "value_size", 100, "")
 	flag.Int64Var(&s.cacheSize, "cache_size", 32<<20, "")
 	flag.Uint64Var(&s.writeBufferSize, "write_buffer_size", 64<<20, "")
-	flag.Int64Var(&s.levelBaseBytes, "max_bytes_for_level_base", 0, "0: as Pebble has it")
+	flag.Int64Var(&s.levelBaseBytes, "max_bytes_for_level_base", 0, "0 uses Pebble's default")
 	flag.Float64Var(&s.compressionRatio, "compression_ratio", 0.5, "")
-	flag.StringVar(&s.compressionType, "compression_type", "lz4", "none, or Snappy")
+	flag.StringVar(&s.compressionType, "compression_type", "lz4", "none; any other value selects Snappy")
 	flag.Float64Var(&s.bloomBits, "bloom_bits", 10, "")
 	flag.Uint64Var(&s.seed, "seed", 1, "")
 	flag.BoolVar(&s.sync, "sync", false, "")
 	flag.Int64Var(&s.seekNexts, "seek_nexts", 0, "records that a seek returns")
 	flag.BoolVar(&s.histogram, "histogram", false, "")
 	flag.IntVar(&s.tickSeconds, "stats_interval_seconds", 0, "")
-	threads := flag.Int("threads", 1, "only 1")
-	disableWal := flag.Bool("disable_wal", false, "only 0")
+	threads := flag.Int("threads", 1, "must be 1")
+	disableWal := flag.Bool("disable_wal", false, "must be 0")
 	flag.Int("stats_dump_period_sec", 0, "has no effect")
 	version := flag.Bool("version", false, "")
 	flag.Parse()
@@ -75,7 +76,7 @@ func run() error {
 		return nil
 	}
 	if *threads != 1 || *disableWal {
-		return fmt.Errorf("%s takes --threads=1 and --disable_wal=0 only", name)
+		return fmt.Errorf("%s supports only --threads=1 and --disable_wal=0", name)
 	}
 	s.num = max(s.num, 1)
 	s.keySize = max(s.keySize, 8)
@@ -87,7 +88,7 @@ func run() error {
 	return bench(&s)
 }
 
-// The version in go.mod.
+// pebbleVersion returns the version of Pebble that this program was built with.
 func pebbleVersion() string {
 	info, _ := debug.ReadBuildInfo()
 	for _, module := range info.Deps {
@@ -95,5 +96,5 @@ func pebbleVersion() string {
 			return strings.TrimPrefix(module.Version, "v")
 		}
 	}
-	return "of unknown version"
+	return "unknown"
 }

@@ -17,14 +17,14 @@ func (r *random) next() uint64 {
 	return mixed ^ (mixed >> 31)
 }
 
-// below returns 0 to limit - 1.
+// below returns a random integer in [0, limit).
 func (r *random) below(limit int64) int64 {
 	high, _ := bits.Mul64(r.next(), uint64(limit))
 	return int64(high)
 }
 
-// setKey writes the number of a record in eight bytes, largest first, before characters "0". Keys
-// sort like their numbers.
+// setKey writes a record's number into the first eight bytes of the key, big-endian, so that keys
+// sort in numeric order. The rest of the key is padded with "0".
 func setKey(key []byte, number int64) {
 	binary.BigEndian.PutUint64(key, uint64(number))
 }
@@ -44,8 +44,8 @@ const (
 	piece = 100
 )
 
-// values are consecutive parts of a pool. The first part of each of its pieces is random, and is
-// repeated until the piece is full.
+// values generates values as consecutive slices of a pool. Each piece of the pool is a random
+// prefix, repeated to fill the piece, so that the data compresses to the requested ratio.
 type values struct {
 	pool []byte
 	size int
@@ -54,13 +54,13 @@ type values struct {
 
 func newValues(s *settings) *values {
 	source := random(s.seed)
-	own := min(max(int(piece*s.compressionRatio), 1), piece)
+	randomBytes := min(max(int(piece*s.compressionRatio), 1), piece)
 	pool := make([]byte, (max(poolBytes, s.valueSize)+piece-1)/piece*piece)
 	for i := range pool {
-		if i%piece < own {
+		if i%piece < randomBytes {
 			pool[i] = ' ' + byte(source.below(95))
 		} else {
-			pool[i] = pool[i-own]
+			pool[i] = pool[i-randomBytes]
 		}
 	}
 	return &values{pool: pool, size: s.valueSize}

@@ -12,8 +12,8 @@ import (
 )
 
 // With pebble.NoSync a write returns before another goroutine has handed it to the kernel. With
-// pebble.Sync it waits for write(2) and for the fsync after it: logs whose fsync does nothing make
-// that what durability `os` means.
+// pebble.Sync it waits for write(2) and the following fsync. Making the log's fsync a no-op
+// therefore gives ringbench's durability level `os`: the data is in the kernel, but not synced.
 const commit = "pebble.Sync with a log whose fsync does nothing"
 
 // Pebble subtracts its memtables from the block cache (`newMemTable` in db.go), which would leave
@@ -42,7 +42,7 @@ func open(s *settings) (*pebble.DB, *blockCache, error) {
 		LBaseMaxBytes:      s.levelBaseBytes,
 		FormatMajorVersion: pebble.FormatNewest,
 		FS:                 logsWithoutSync{vfs.Default, s},
-		Logger:             silent{},
+		Logger:             silentLogger{},
 	}
 	profile := sstable.SnappyCompression
 	if s.compressionType == "none" {
@@ -58,17 +58,18 @@ func open(s *settings) (*pebble.DB, *blockCache, error) {
 	return db, &blockCache{cache, memTableBytes, func() {}}, err
 }
 
-// rest waits until no compaction has run for a while: one may follow another. It returns that while.
-func rest(db *pebble.DB) time.Duration {
-	busy := time.Now()
-	for time.Since(busy) < 200*time.Millisecond {
+// waitUntilIdle waits until no flush or compaction has run for 200 ms, since one may trigger
+// another. It returns the length of that idle period.
+func waitUntilIdle(db *pebble.DB) time.Duration {
+	lastBusy := time.Now()
+	for time.Since(lastBusy) < 200*time.Millisecond {
 		time.Sleep(20 * time.Millisecond)
 		metrics := db.Metrics()
 		if metrics.Compact.NumInProgress > 0 || metrics.Flush.NumInProgress > 0 {
-			busy = time.Now()
+			lastBusy = time.Now()
 		}
 	}
-	return time.Since(busy)
+	return time.Since(lastBusy)
 }
 
 func compact(db *pebble.DB, s *settings) error {
@@ -79,29 +80,29 @@ func compact(db *pebble.DB, s *settings) error {
 	return db.Compact(context.Background(), []byte{}, last, true)
 }
 
-type silent struct{}
+type silentLogger struct{}
 
-func (silent) Infof(string, ...any)  {}
-func (silent) Errorf(string, ...any) {}
-func (silent) Fatalf(format string, args ...any) {
+func (silentLogger) Infof(string, ...any)  {}
+func (silentLogger) Errorf(string, ...any) {}
+func (silentLogger) Fatalf(format string, args ...any) {
 	pebble.DefaultLogger.Fatalf(format, args...)
 }
 
-// logsWithoutSync syncs the logs only if the settings ask for it at the time.
+// logsWithoutSync syncs the write-ahead logs only while settings.sync is true.
 type logsWithoutSync struct {
 	vfs.FS
 	settings *settings
 }
 
-func (fs logsWithoutSync) Create(path string, why vfs.DiskWriteCategory) (vfs.File, error) {
-	file, err := fs.FS.Create(path, why)
+func (fs logsWithoutSync) Create(path string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := fs.FS.Create(path, category)
 	return fs.wrap(path, file), err
 }
 
 func (fs logsWithoutSync) ReuseForWrite(
-	old, path string, why vfs.DiskWriteCategory,
+	old, path string, category vfs.DiskWriteCategory,
 ) (vfs.File, error) {
-	file, err := fs.FS.ReuseForWrite(old, path, why)
+	file, err := fs.FS.ReuseForWrite(old, path, category)
 	return fs.wrap(path, file), err
 }
 

@@ -1,4 +1,4 @@
-//! Tells the program which versions it was built with, as Cargo.lock has them.
+//! Passes the stores' versions from Cargo.lock to the program as compile-time variables.
 
 const CRATES: [&str; 4] = ["fjall", "redb", "heed", "librocksdb-sys"];
 
@@ -8,7 +8,7 @@ fn main() {
     for name in CRATES {
         let (_, package) = lock.split_once(&format!("name = \"{name}\"\n")).expect(name);
         let version = package.split('"').nth(1).expect("a version follows the name");
-        // The crate of RocksDB has its own version, "+", and that of RocksDB.
+        // The version of librocksdb-sys has the form "CRATE_VERSION+ROCKSDB_VERSION".
         let version = version.rsplit('+').next().unwrap();
         println!("cargo:rustc-env=VERSION_{}={version}", name.replace('-', "_").to_uppercase());
     }

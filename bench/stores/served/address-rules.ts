@@ -1,22 +1,28 @@
-// What the addresses of each kind of store may say behind HOST:PORT, and how to write as one what
-// other programs take.
+// The paths and parameters that each kind of store accepts after HOST:PORT, and advice for
+// converting the address formats of other tools.
 
 interface AddressRules {
   readonly path: RegExp;
-  /** What to write instead of another path. */
+  /** Advice for a path that does not match `path`. */
   readonly pathCure: string;
-  /** The values of each parameter that the store's own file reads, or that change nothing. */
+  /**
+   * The accepted values of each parameter that the store's adapter reads, or that has no effect.
+   */
   readonly used: Readonly<Record<string, readonly string[] | "any">>;
-  /** How to say what other parameters say; those that are nowhere here can be left out. */
+  /**
+   * Advice for unsupported parameters and values. For any other parameter, the advice is to remove
+   * it.
+   */
   readonly instead: Readonly<Record<string, string>>;
 }
 
-const LOGIN = "write NAME:PASSWORD@ in front of the host";
-const HOST = "write the server as HOST:PORT in front of the path; sockets are not reached";
+const LOGIN = "put NAME:PASSWORD@ before the host";
+const HOST = "specify the server as HOST:PORT before the path; Unix sockets are not supported";
 const AUTHORITY =
-  "certificates are always verified; NODE_EXTRA_CA_CERTS names the file of an authority of yours";
-const CLIENT_CERTIFICATE = "ringbench has no certificates of clients";
-const NO_TLS = "ringbench reaches this store without TLS only";
+  "certificates are always verified; set NODE_EXTRA_CA_CERTS to " +
+  "trust your own certificate authority";
+const CLIENT_CERTIFICATE = "client certificates are not supported";
+const NO_TLS = "TLS is not supported for this store";
 
 const login = { user: LOGIN, username: LOGIN, password: LOGIN };
 
@@ -28,30 +34,30 @@ const REDIS = {
   ssl_ca_certs: AUTHORITY,
 };
 const DATABASE =
-  "write the number of the database behind the port, as in redis://HOST:PORT/3; sockets are not reached";
-const ONE_DATABASE = "a cluster has only the database 0";
+  "put the database number after the port, as in redis://HOST:PORT/3; Unix sockets are not supported";
+const ONE_DATABASE = "Redis Cluster supports only database 0";
 
-/** By the names of kinds. */
+/** Keyed by the name of the store kind. */
 export const RULES: Readonly<Record<string, AddressRules>> = {
   cassandra: {
     path: /^\/?$/,
-    pathCure: "ringbench writes into a keyspace of its own: leave out what is behind the port",
+    pathCure: "ringbench creates its own keyspace: remove the path after the port",
     used: {},
     instead: {
       ...login,
       ssl: NO_TLS,
       tls: NO_TLS,
-      consistency: "--reads and --writes name the levels",
+      consistency: "set consistency levels with --reads and --writes",
     },
   },
   etcd: {
     path: /^\/?$/,
-    pathCure: "etcd has no databases: leave out what is behind the port",
+    pathCure: "etcd has no databases: remove the path after the port",
     used: {},
     instead: {
       ...login,
-      ssl: "write etcds:// for TLS",
-      tls: "write etcds:// for TLS",
+      ssl: "use etcds:// for TLS",
+      tls: "use etcds:// for TLS",
       cacert: AUTHORITY,
       cert: CLIENT_CERTIFICATE,
       key: CLIENT_CERTIFICATE,
@@ -75,15 +81,17 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
       host: HOST,
       hostaddr: HOST,
       port: HOST,
-      dbname: "write /DATABASE behind the port",
-      currentSchema: "write schema=NAME",
-      search_path: "write schema=NAME",
+      dbname: "put /DATABASE after the port",
+      currentSchema: "use schema=NAME",
+      search_path: "use schema=NAME",
       ssl: AUTHORITY,
       sslmode: AUTHORITY,
       sslrootcert: AUTHORITY,
       sslcert: CLIENT_CERTIFICATE,
       sslkey: CLIENT_CERTIFICATE,
-      pgbouncer: "name the server itself, since a pooler forgets what commits are to wait for",
+      pgbouncer:
+        "connect directly to the server, since a connection pooler " +
+        "does not preserve synchronous_commit",
     },
   },
   redis: {
@@ -94,8 +102,8 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
       ...REDIS,
       db: DATABASE,
       database: DATABASE,
-      ssl: "write rediss:// for TLS",
-      tls: "write rediss:// for TLS",
+      ssl: "use rediss:// for TLS",
+      tls: "use rediss:// for TLS",
     },
   },
   "redis-cluster": {
@@ -106,17 +114,25 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
   },
 };
 
-const POSTGRES = "write postgres://NAME:PASSWORD@HOST:PORT/DATABASE";
+const POSTGRES = "use postgres://NAME:PASSWORD@HOST:PORT/DATABASE";
 
-/** Addresses of other programs by how they begin, and how they are written here. */
+/**
+ * Patterns for the address formats of other tools, each with advice on the equivalent in ringbench.
+ */
 export const OTHER_SPELLINGS: readonly (readonly [RegExp, string])[] = [
-  [/^[\w.]+="?\w+:\/\/|^["']|^[\w-]+ .*:\/\//, "give the address alone, from its first letter on"],
-  [/^https?:/, "for etcd write etcd://HOST:PORT,HOST:PORT, or etcds:// for https"],
-  [/^(valkey|keydb|dragonfly):/, "write redis://"],
-  [/^valkeys:/, "write rediss://"],
-  [/^scylla(db)?:/, "write cassandra://"],
-  [/^rediss?[+-]sentinel:/, "sentinels are not asked: write redis://HOST:PORT of the primary"],
-  [/^(unix|redis-socket):/, "sockets are not reached: write redis://127.0.0.1:PORT"],
+  [
+    /^[\w.]+="?\w+:\/\/|^["']|^[\w-]+ .*:\/\//,
+    "pass only the URL, without quotes, a variable name or a command",
+  ],
+  [/^https?:/, "for etcd, use etcd://HOST:PORT,HOST:PORT, or etcds:// for https"],
+  [/^(valkey|keydb|dragonfly):/, "use redis://"],
+  [/^valkeys:/, "use rediss://"],
+  [/^scylla(db)?:/, "use cassandra://"],
+  [
+    /^rediss?[+-]sentinel:/,
+    "Redis Sentinel is not supported: use redis://HOST:PORT of the primary",
+  ],
+  [/^(unix|redis-socket):/, "Unix sockets are not supported: use redis://127.0.0.1:PORT"],
   [/^(jdbc:)?postgres(ql)?[:+]/, POSTGRES],
   [
     /^(?!.*:\/\/).*=/,

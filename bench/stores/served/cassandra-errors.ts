@@ -1,34 +1,37 @@
-// What Cassandra and its driver refuse, as errors of ringbench.
+// Translates the errors of Cassandra and its driver into StoreErrors.
 
 import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 
-const PASSWORD_CURE = "give the name and the password as cassandra://NAME:PASSWORD@HOST:PORT";
+const PASSWORD_CURE = "specify the credentials as cassandra://NAME:PASSWORD@HOST:PORT";
 const TABLETS_CURE =
-  "take ScyllaDB 2025.4, or turn tablets off for new keyspaces in scylla.yaml, and load again";
+  "use ScyllaDB 2025.4, or disable tablets for new keyspaces in " +
+  "scylla.yaml, and load the data again";
 
-/** By the codes of the protocol. An answer that is not here is any other refusal. */
+/**
+ * The error code and advice for each CQL protocol error code. Any other code maps to STORE_REFUSED.
+ */
 const ANSWERS: Readonly<Record<number, readonly [StoreErrorCode, string]>> = {
   256: ["STORE_PASSWORD", PASSWORD_CURE],
-  8448: ["STORE_PASSWORD", "grant it, or give another name and password"],
-  4096: ["STORE_REPLICAS", "start the nodes that are down, or ask for less"],
-  4097: ["STORE_REFUSED", "the node has too much to do: take fewer clients, or add nodes"],
+  8448: ["STORE_PASSWORD", "grant the permission, or use other credentials"],
+  4096: ["STORE_REPLICAS", "start the nodes that are down, or use a lower consistency level"],
+  4097: ["STORE_REFUSED", "the node is overloaded: use fewer clients, or add nodes"],
   4098: ["STORE_UNREACHABLE", "wait until the node has joined"],
-  4352: ["STORE_TIMEOUT", "the write may have happened"],
-  4608: ["STORE_TIMEOUT", "look at the nodes, and at the network"],
-  4864: ["STORE_REPLICAS", "look at the logs of the nodes"],
-  5376: ["STORE_REPLICAS", "look at the logs of the nodes"],
+  4352: ["STORE_TIMEOUT", "the write may have been applied"],
+  4608: ["STORE_TIMEOUT", "check the nodes and the network"],
+  4864: ["STORE_REPLICAS", "check the nodes' logs"],
+  5376: ["STORE_REPLICAS", "check the nodes' logs"],
 };
 
-/** The parts of the driver's errors that tell them apart. */
+/** The properties that distinguish the driver's errors. */
 interface DriverError extends Error {
-  /** A number in answers of the store, a text in errors of the network. */
+  /** A number for an error response from the server, or a string for a network error. */
   readonly code?: number | string;
-  /** What each node said, when none could be asked. */
+  /** The error of each node, if no node could be used. */
   readonly innerErrors?: Readonly<Record<string, unknown>>;
   readonly isSocketError?: boolean;
 }
 
-/** Returns mistakes of ringbench itself as they are. */
+/** Errors that do not come from the driver, such as bugs in ringbench, are returned unchanged. */
 export function cassandraError(error: unknown, place: string): unknown {
   if (error instanceof StoreError || !(error instanceof Error)) return error;
   const { name, message, code, innerErrors, isSocketError } = error as DriverError;
@@ -42,30 +45,31 @@ export function cassandraError(error: unknown, place: string): unknown {
     if (Object.values(innerErrors ?? {}).some(isSilence)) return make("STORE_UNREACHABLE", SILENT);
     return make(
       "STORE_UNREACHABLE",
-      "nothing answers there; check the address, and start the store",
+      "cannot connect; check the address, and that the store is running",
     );
   }
   if (name === "AuthenticationError") return make("STORE_PASSWORD", `${said}; ${PASSWORD_CURE}`);
-  if (name === "OperationTimedOutError") return make("STORE_TIMEOUT", "no answer came in time");
+  if (name === "OperationTimedOutError") return make("STORE_TIMEOUT", "the request timed out");
   if (isSocketError) return make("STORE_LOST", "the connection was lost");
   if (name !== "ResponseError") return error;
   if (/LWT .* with tablets/.test(said))
     return make("STORE_UNSUPPORTED", `${said}; ${TABLETS_CURE}`);
-  if (/consistency ?level/i.test(said)) return make("STORE_LEVEL", `${said}; ask for another`);
+  if (/consistency ?level/i.test(said))
+    return make("STORE_LEVEL", `${said}; use another consistency level`);
   const [as, cure] = ANSWERS[Number(code)] ?? ["STORE_REFUSED", undefined];
   return make(as, cure === undefined ? said : `${said}; ${cure}`);
 }
 
-/** What a port with TLS does, and one of another program. */
+/** This happens with a port that expects TLS, or that belongs to another program. */
 const SILENT =
-  "it takes connections, but does not answer in Cassandra's protocol; name a port for CQL " +
-  "without TLS, which ringbench does not use with Cassandra";
+  "the port accepts connections, but does not respond in Cassandra's protocol; specify a CQL " +
+  "port without TLS, since ringbench does not support TLS for Cassandra";
 
 function isSilence(error: unknown): boolean {
   return (error as Partial<Error>).name === "OperationTimedOutError";
 }
 
-/** Whether the node was there, and refused. */
+/** Whether the node was reachable and responded with an error. */
 function isAnswer(error: unknown): boolean {
   const { name } = error as Partial<Error>;
   return name === "AuthenticationError" || name === "ResponseError";

@@ -1,35 +1,38 @@
-// Levels of consistency by Cassandra's own names, and whether a read must see what was written.
+// Cassandra's consistency levels, and whether a read is guaranteed to see acknowledged writes.
 //
-// An acknowledged write is on so many replicas at least, and a read asks so many at least, in the
-// data centre of the client and in all of them. If both numbers together are more than there are
-// replicas, the read asks one that has the write.
+// Each level implies a minimum number of replicas, both in the client's data centre and overall. If
+// the minimums of the read and the write add up to more than the number of replicas, either locally
+// or overall, the read reaches a replica that has the write.
 
-/** In the order of their codes in the protocol. */
+/** The consistency levels, indexed by their code in the CQL protocol. */
 const CODES = [
   ...["ANY", "ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_QUORUM", "EACH_QUORUM"],
   ...["SERIAL", "LOCAL_SERIAL", "LOCAL_ONE"],
 ];
 
-/** Each write is a lightweight transaction, which is agreed on at SERIAL and kept at QUORUM. */
+/**
+ * A pseudo-level that makes each write a lightweight transaction, with Paxos at SERIAL and the
+ * commit at QUORUM.
+ */
 export const TRANSACTIONS = "LWT";
 
 const BOTH = [
   ...["LOCAL_QUORUM", "LOCAL_ONE", "ONE", "TWO", "THREE", "QUORUM", "ALL", "EACH_QUORUM"],
 ];
-/** The first is the default. */
+/** The first level of each list is the default. */
 export const READS: readonly string[] = [...BOTH, "SERIAL", "LOCAL_SERIAL"];
 export const WRITES: readonly string[] = [...BOTH, "ANY", TRANSACTIONS];
 
-/** The number of a level in the protocol. */
+/** Returns the protocol code of a level. */
 export function codeOfLevel(level: string): number {
   return CODES.indexOf(level === TRANSACTIONS ? "QUORUM" : level);
 }
 
-/** Replicas of each record. */
+/** The number of replicas of each record. */
 export interface Replicas {
-  /** In the data centre of the client. */
+  /** The count in the client's data centre. */
   readonly near: number;
-  /** In each data centre, with that one. */
+  /** The count in each data centre, including the client's. */
   readonly each: readonly number[];
 }
 

@@ -1,19 +1,23 @@
-// What the commit log of a node of Cassandra or ScyllaDB promises, by the settings that the node
-// tells. The sentences of the makers that this follows from are in docs/stores/cassandra.md.
+// Derives the durability of a Cassandra or ScyllaDB node from the commit log settings that it
+// reports. docs/stores/cassandra.md quotes the vendor documentation on which this is based.
 
 import { TRANSACTIONS } from "./cassandra-levels.ts";
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";
 
 interface WrittenLog {
   readonly isScylla: boolean;
-  /** The level of the writes. */
+  /** The consistency level of the writes. */
   readonly write: string;
-  /** The setting commitlog_sync; undefined if the node does not tell it. */
+  /** The `commitlog_sync` setting, or undefined if the node does not report it. */
   readonly sync: string | undefined;
 }
 
 export function commitLog({ isScylla, write, sync }: WrittenLog): ServerLog {
-  if (write === "ANY") return { durability: "memory", log: "a hint in memory is enough for ANY" };
+  if (write === "ANY")
+    return {
+      durability: "memory",
+      log: "ANY acknowledges a write that exists only as a hint in memory",
+    };
   if (isScylla && write === TRANSACTIONS) return { durability: "group", log: "synced for LWT" };
   if (sync === undefined) return UNKNOWN_LOG;
   const waits = sync === "batch" || sync === "group";

@@ -1,4 +1,4 @@
-// Finds the programs of Cassandra on this machine, or downloads them for who agrees.
+// Finds Cassandra's JAR files on this machine, or downloads them if the user has opted in.
 
 import { execFile } from "node:child_process";
 import fs from "node:fs";
@@ -10,7 +10,7 @@ import { StoreError } from "../../system/store-error.ts";
 const VERSION = "5.0.9";
 const SIZE = "70 MB";
 
-/** What Maven needs to know to fetch Cassandra with all that it uses. */
+/** A Maven project that fetches Cassandra with all its dependencies. */
 const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ringbench</groupId><artifactId>cassandra</artifactId><version>1</version>
@@ -23,7 +23,7 @@ const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 `;
 
 /**
- * Resolves to the Java archives: those of CASSANDRA_HOME, or else those that were downloaded.
+ * Resolves to the JAR files in CASSANDRA_HOME if it is set, and otherwise to the downloaded ones.
  * Rejects with STORE_PROGRAM if there are none.
  */
 export async function cassandraArchives(
@@ -34,31 +34,38 @@ export async function cassandraArchives(
   if (home !== undefined) {
     const found = archivesIn(home);
     if (found.length > 0) return found;
-    const what = `CASSANDRA_HOME is ${home}, where no Cassandra is`;
-    throw new StoreError("STORE_PROGRAM", `${what}: name the folder that has its lib`);
+    const what = `no Cassandra installation found in CASSANDRA_HOME (${home})`;
+    throw new StoreError(
+      "STORE_PROGRAM",
+      `${what}: set it to the folder that contains Cassandra's lib folder`,
+    );
   }
   const caches = process.env.XDG_CACHE_HOME || path.join(os.homedir(), ".cache");
   const cache = path.join(caches, "ringbench", `cassandra-${VERSION}`);
   const found = archivesIn(cache);
   if (found.length > 0) return found;
   if (!downloads) {
-    const own = "set CASSANDRA_HOME to the folder of one";
-    const other = `ringbench stores up cassandra --download fetches ${SIZE} from Maven Central`;
-    throw new StoreError("STORE_PROGRAM", `Cassandra is not on this machine: ${own}, or ${other}`);
+    const own = "set CASSANDRA_HOME to an installation";
+    const other =
+      "run ringbench stores up cassandra --download to " + `fetch ${SIZE} from Maven Central`;
+    throw new StoreError("STORE_PROGRAM", `Cassandra is not installed: ${own}, or ${other}`);
   }
-  warn(`Maven fetches Cassandra ${VERSION}, ${SIZE}, from Maven Central to ${cache}`);
+  warn(`downloading Cassandra ${VERSION} (${SIZE}) from Maven Central to ${cache}`);
   await download(cache);
   return archivesIn(cache);
 }
 
-/** Packages of Linux have some beside `lib`. */
+/** Linux packages keep some JAR files next to `lib` instead of inside it. */
 function archivesIn(home: string): readonly string[] {
   const found = ["*.jar", "lib/*.jar"].flatMap((each) => fs.globSync(each, { cwd: home }));
   const isThere = found.some((name) => /cassandra(-all)?-\d/.test(name));
   return isThere ? found.map((name) => path.resolve(home, name)) : [];
 }
 
-/** The folder appears as a whole, so that one of an interrupted download is never used. */
+/**
+ * Downloads into a temporary folder and then renames it, so that an interrupted download is never
+ * used.
+ */
 async function download(cache: string): Promise<void> {
   const part = `${cache}.${process.pid}`;
   fs.mkdirSync(part, { recursive: true });
@@ -76,6 +83,6 @@ async function download(cache: string): Promise<void> {
     const { code, stdout = "", message } = error as Error & { code?: string; stdout?: string };
     const said = stdout.split("\n").find((line) => line.includes("ERROR")) ?? message;
     const why = code === "ENOENT" ? "Maven (mvn) is not installed" : said.split("\n")[0];
-    throw new StoreError("STORE_PROGRAM", `Cassandra was not downloaded: ${why}`);
+    throw new StoreError("STORE_PROGRAM", `cannot download Cassandra: ${why}`);
   }
 }

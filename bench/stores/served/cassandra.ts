@@ -1,13 +1,14 @@
-// Cassandra, and ScyllaDB, which speaks its protocol.
+// The adapter for Cassandra, and for ScyllaDB, which uses the same protocol.
 //
-// A space is a keyspace of its own with one table, whose comment says that ringbench made it. Keys
-// are ordered by their hash, so there are no scans.
+// Each space (the namespace of a run's records) is a separate keyspace with one table, whose
+// comment marks it as created by ringbench. Keys are ordered by their hash, so scans are not
+// supported.
 //
-// Levels are Cassandra's own (cassandra-levels.ts). Of two writes of a key the one with the later
-// time wins, and the driver gives the times. Nothing is asked twice, and no second node in case the
-// first is slow: a run is to see each failure.
+// Consistency levels are Cassandra's own (cassandra-levels.ts). Conflicting writes are resolved by
+// last-write-wins, with timestamps from the driver. Retries and speculative execution are disabled,
+// so that a run observes every failure.
 //
-// Durability is what the nodes are configured for (cassandra-log.ts).
+// Durability depends on the nodes' configuration (cassandra-log.ts).
 
 import type { Client, ClientOptions, Host, QueryOptions } from "cassandra-driver";
 import type { Found, StoreClient } from "../../measure/store-client.ts";
@@ -36,11 +37,16 @@ import { type ServerLog, weakestOf } from "./server-log.ts";
 
 const PORT = "9042";
 const CONNECT_MS_MAX = 5000;
-/** Longer than the nodes wait for each other, so that their own answer comes first. */
+/** Longer than the nodes' own request timeouts, so that their error responses arrive first. */
 const SILENT_MS_MAX = 12_000;
-/** All nodes must agree on a table, and a node writes out what it has of one that goes. */
+/**
+ * Schema changes are slow: all nodes must agree on them, and each node flushes a table before
+ * dropping it.
+ */
 const TABLE_MS_MAX = 60_000;
-/** Of one connection; the protocol has numbers for a few more. */
+/**
+ * Maximum requests in flight per connection, slightly below the protocol's number of stream IDs.
+ */
 const REQUESTS_MAX = 32_000;
 const REPLICAS_MAX = 3;
 const MARK = "made by ringbench";
@@ -58,7 +64,7 @@ export const cassandraKind: ServedKind = {
     if (use.scans) throw noScans(place);
     const options = {
       contactPoints: [place, ...(address.searchParams.get(MEMBERS)?.split(",") ?? [])],
-      // The driver learns the addresses of the other nodes, and not their ports.
+      // The driver discovers the addresses of the other nodes, but not their ports.
       protocolOptions: { port: Number(address.port || PORT) },
       ...credentialsOf(address),
     };
@@ -77,8 +83,8 @@ export const cassandraKind: ServedKind = {
 };
 
 function noScans(place: string): StoreError {
-  const why = "Cassandra orders keys by their hash, and cannot scan them in their own order";
-  return new StoreError("STORE_UNSUPPORTED", `${place}: ${why}: take a workload without scans`);
+  const why = "Cassandra orders keys by their hash, and cannot scan them in key order";
+  return new StoreError("STORE_UNSUPPORTED", `${place}: ${why}: use a workload without scans`);
 }
 
 function credentialsOf({ username, password }: URL): Pick<ClientOptions, "credentials"> {
@@ -87,8 +93,8 @@ function credentialsOf({ username, password }: URL): Pick<ClientOptions, "creden
     const [name, secret] = [decodeURIComponent(username), decodeURIComponent(password)];
     return { credentials: { username: name, password: secret } };
   } catch {
-    const cure = "write % as %25";
-    throw new StoreError("STORE_ADDRESS", `the name or the password has a % too many: ${cure}`);
+    const cure = "encode % as %25";
+    throw new StoreError("STORE_ADDRESS", `invalid % escape in the user name or password: ${cure}`);
   }
 }
 
@@ -101,13 +107,16 @@ function clientOf({ Client, policies }: CassandraDriver, options: ClientOptions)
   });
 }
 
-/** The data centre of the address. The driver asks only nodes of one, and wants its name first. */
+/**
+ * Finds the data centre of the contact point. The driver only uses nodes of one data centre, and
+ * requires its name before connecting.
+ */
 async function nearCentre(driver: CassandraDriver, options: ClientOptions): Promise<string> {
   const loadBalancing = new driver.policies.loadBalancing.RoundRobinPolicy();
   const client = clientOf(driver, { ...options, policies: { loadBalancing } });
   try {
     await client.connect();
-    // The node that it has asked for the others comes first.
+    // The first host is the node from which the driver discovered the others.
     return client.hosts.values()[0]!.datacenter;
   } finally {
     await client.shutdown();
@@ -117,7 +126,7 @@ async function nearCentre(driver: CassandraDriver, options: ClientOptions): Prom
 interface CassandraParts {
   readonly client: Client;
   readonly place: string;
-  /** The data centre of the address. */
+  /** The data centre of the contact point. */
   readonly near: string;
   readonly use: StoreUse;
 }
@@ -125,7 +134,8 @@ interface CassandraParts {
 async function openStore(parts: CassandraParts): Promise<ServedStore> {
   const { client, place, near, use } = parts;
   if (use.read === "EACH_QUORUM") {
-    // ScyllaDB has it for writes only, and says so for any table.
+    // ScyllaDB supports EACH_QUORUM only for writes, and rejects such a read of any table, so fail
+    // early.
     const consistency = codeOfLevel(use.read);
     await client.execute("SELECT key FROM system.local", [], { consistency });
   }
@@ -134,8 +144,11 @@ async function openStore(parts: CassandraParts): Promise<ServedStore> {
   const replicas: Replicas = { near: replication[near] ?? 0, each: Object.values(replication) };
   for (const level of [use.read, use.write]) {
     if (canReach(level, replicas)) continue;
-    const has = `replicas of a record: ${countReplicas(replicas)}`;
-    throw new StoreError("STORE_LEVEL", `${place}: ${has}, too few for ${level}: ask for less`);
+    const has = `each record has ${countReplicas(replicas)} replica(s)`;
+    throw new StoreError(
+      "STORE_LEVEL",
+      `${place}: ${has}, too few for ${level}: use a lower consistency level`,
+    );
   }
   const isFresh = seesWrites(use.read, use.write, replicas);
   const isVoted = use.read === "SERIAL" && use.write === "LWT";
@@ -147,7 +160,7 @@ async function openStore(parts: CassandraParts): Promise<ServedStore> {
     durability,
     promise: isVoted ? "linearizable" : isFresh ? "fresh" : "eventual",
     notes: [
-      `reads at ${use.read} ${promise}; writes at ${use.write}; the later time wins`,
+      `reads at ${use.read} ${promise}; writes at ${use.write}; last write wins`,
       `commit log: ${log}`,
     ],
     ...spaceOn(parts, replication),
@@ -171,7 +184,8 @@ function spaceOn({ client, place, use }: CassandraParts, replication: Replicatio
       const areOurs = tables.length > 0 && tables.every(({ comment }) => comment === MARK);
       if (areOurs) return "ringbench";
       const keyspace = "SELECT * FROM system_schema.keyspaces WHERE keyspace_name = ?";
-      // Even an empty one, since its replicas are not those of a run.
+      // Even an empty keyspace counts as foreign, since ringbench did not choose its replication
+      // settings.
       return (await ask(keyspace, [name])).length === 0 ? "nobody" : "somebody else";
     },
     async claim() {
@@ -183,13 +197,15 @@ function spaceOn({ client, place, use }: CassandraParts, replication: Replicatio
       await ask(`CREATE TABLE "${name}".records ${columns} WITH comment = ${quote(MARK)}`);
     },
     hasOrder: async () => false,
-    /** Nodes keep a snapshot of what is dropped, unless they are configured not to. */
+    /** Nodes keep a snapshot of the dropped data, unless they are configured not to. */
     clear: async () => void (await ask(`DROP KEYSPACE IF EXISTS "${name}"`)),
     close: () => client.shutdown(),
   };
 }
 
-/** Names of keyspaces have no "-", and spaces no "_". */
+/**
+ * Keyspace names cannot contain "-". Space names cannot contain "_", so the mapping is unambiguous.
+ */
 function keyspaceOf(space: string): string {
   return `ringbench_${space.replaceAll("-", "_")}`;
 }
@@ -198,10 +214,12 @@ function quote(text: string): string {
   return `'${text.replaceAll("'", "''")}'`;
 }
 
-/** Replicas of each record in each data centre. */
+/** The replication factor of each data centre. */
 type Replication = Readonly<Record<string, number>>;
 
-/** That of the records which are there already; undefined without any. */
+/**
+ * Reads the replication of the space's keyspace. Returns undefined if the keyspace does not exist.
+ */
 async function replicationOf(client: Client, space: string): Promise<Replication | undefined> {
   const query = "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?";
   const { rows } = await client.execute(query, [keyspaceOf(space)], { prepare: true });
@@ -222,7 +240,10 @@ interface ServerFacts extends ServerLog {
   readonly version: string;
 }
 
-/** The log is the weakest of those in the data centre of the address. */
+/**
+ * Reads the server version, and the weakest commit log setting among the live nodes of the local
+ * data centre.
+ */
 async function factsOf({ client, near, use }: CassandraParts): Promise<ServerFacts> {
   const ask = async (query: string, host?: Host): Promise<string | undefined> => {
     const options = host === undefined ? {} : { host };
@@ -273,7 +294,8 @@ class CassandraClient implements StoreClient {
     this.#readingAll = { prepare: true, consistency: codeOfLevel("ALL") };
     const serialConsistency = codeOfLevel("SERIAL");
     this.#writing = { prepare: true, consistency: codeOfLevel(write), serialConsistency };
-    // Plain writes beside transactions may get lost.
+    // Compare-and-set requires that all writes are lightweight transactions, because plain writes
+    // mixed with them can be lost.
     if (write !== TRANSACTIONS) return;
     this.compareAndSet = (key, expected, value, expireSeconds = 0) => {
       const { add, replace } = this.#lasting(expireSeconds);
@@ -300,8 +322,8 @@ class CassandraClient implements StoreClient {
   ): Promise<Found> {
     const values = [bufferOf(value), bufferOf(key)];
     const { puts } = this.#lasting(expireSeconds);
-    // Of the two transactions, the one for a new key and the one for a known key, one applies,
-    // unless another client comes between them.
+    // With lightweight transactions, either the update of an existing key or the insert of a new
+    // key applies, unless another client intervenes between the two. In that case, retry.
     for (;;) {
       for (const statement of puts) {
         if (await this.#write(statement, values)) return DONE;
@@ -318,7 +340,9 @@ class CassandraClient implements StoreClient {
     throw noScans(this.#place);
   }
 
-  /** Statements whose writes last so long, which is the same for a whole run. */
+  /**
+   * Returns the statements for this TTL. They are cached, since the TTL is constant during a run.
+   */
   #lasting(expireSeconds: number): Statements {
     if (expireSeconds !== this.#statements.expireSeconds) {
       this.#statements = this.#statementsFor(expireSeconds);
@@ -335,7 +359,10 @@ class CassandraClient implements StoreClient {
     }
   }
 
-  /** Whether it was applied, which only transactions may not be. */
+  /**
+   * Resolves to whether the write was applied, which can be false only for a lightweight
+   * transaction.
+   */
   async #write(statement: string, values: Buffer[]): Promise<boolean> {
     try {
       return (await this.#client.execute(statement, values, this.#writing)).wasApplied();
@@ -348,11 +375,11 @@ class CassandraClient implements StoreClient {
 interface Statements {
   readonly expireSeconds: number;
   readonly get: string;
-  /** With the value and the key; the next one is for when the one before did not apply. */
+  /** Statements to try in order until one is applied. Parameters: value, key. */
   readonly puts: readonly string[];
-  /** With the value and the key, for a key without a value. */
+  /** Inserts only if the key has no value. Parameters: value, key. */
   readonly add: string;
-  /** With the value, the key, and the value that must be there. */
+  /** Updates only if the key has the expected value. Parameters: new value, key, expected value. */
   readonly replace: string;
   readonly delete: string;
 }

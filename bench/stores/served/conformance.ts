@@ -1,4 +1,5 @@
-// The cases that every store behind `ServedStore` must pass, ours and a user's own.
+// Conformance cases that every `ServedStore` implementation must pass, whether built in or supplied
+// by a user. A space is the namespace in which a run keeps its records.
 
 import { deepStrictEqual } from "node:assert/strict";
 import type { StoreClient } from "../../measure/store-client.ts";
@@ -11,24 +12,31 @@ import {
 } from "./served-store.ts";
 
 export interface StoreCaseContext {
-  /** Connects with these wishes beside the defaults. */
+  /** Connects to the store, with `use` overriding the default options. */
   readonly connect: (use: Partial<StoreUse>) => Promise<ServedStore>;
 }
 
 export interface StoreCase {
   readonly name: string;
   readonly needs?: "scans";
-  /** Rejects with what was seen, and with `Lacking`. */
+  /**
+   * Rejects with the observed mismatch, or with `MissingFeatureError` if the case does not apply.
+   */
   readonly run: (context: StoreCaseContext) => Promise<void>;
 }
 
-/** The store has not what the case tests, and need not have it. The message names it. */
+/**
+ * The store does not have the optional feature that the case tests. The message names the feature.
+ */
 export class Lacking extends Error {}
 
 const SPACE = "conform";
 const CLIENTS = 50;
 const VALUE_BYTES = 10_000;
-/** Each adds so often to the same counter, which has one byte. */
+/**
+ * In the compare-and-set case, each of these clients increments the same one-byte counter ROUNDS
+ * times.
+ */
 const SWAPPERS = 10;
 const ROUNDS = 5;
 
@@ -36,12 +44,12 @@ const bytes = (...values: number[]) => Uint8Array.from(values);
 const text = (value: string) => new TextEncoder().encode(value);
 const listed = (values: readonly Uint8Array[]) => values.map((value) => [...value]);
 
-/** Compares what was seen with what must be, which stands first in the message. */
+/** Throws if the observed value differs from the expected value. */
 function expectSame(what: string, seen: unknown, wanted: unknown): void {
   try {
     deepStrictEqual(seen, wanted);
   } catch {
-    throw new Error(`${what} must be ${JSON.stringify(wanted)}, and is ${JSON.stringify(seen)}`);
+    throw new Error(`${what} must be ${JSON.stringify(wanted)}, got ${JSON.stringify(seen)}`);
   }
 }
 
@@ -54,8 +62,8 @@ async function expectRefusal(what: string, code: string, work: Promise<unknown>)
 }
 
 /**
- * Works on a store whose space is empty, and removes what is there then. What somebody else has
- * written there stays: rejects with STORE_FOREIGN.
+ * Runs `work` on an empty space of the store, and clears the space afterwards. Rejects with
+ * STORE_FOREIGN, and deletes nothing, if the space contains data that ringbench did not write.
  */
 async function onStore(
   { connect }: StoreCaseContext,
@@ -91,7 +99,7 @@ function inSpace(
 
 export const STORE_CASES: readonly StoreCase[] = [
   {
-    name: "what was written is read, overwritten and deleted, whatever its bytes",
+    name: "puts, overwrites, reads and deletes keys and values with arbitrary bytes",
     run: (context) =>
       inSpace(context, {}, async ([client]) => {
         const keys = [
@@ -110,14 +118,14 @@ export const STORE_CASES: readonly StoreCase[] = [
         for (const [i, key] of keys.entries()) {
           expectSame(`the value of key ${[...key]}`, await read(key), [[0, i, 13, 10]]);
           const all = listed((await client!.getFromAll(key)).values);
-          expectSame("the same with getFromAll", all, [[0, i, 13, 10]]);
+          expectSame("the value returned by getFromAll", all, [[0, i, 13, 10]]);
           await client!.delete(key);
           expectSame("a deleted key", await read(key), []);
         }
       }),
   },
   {
-    name: "an empty value is a value",
+    name: "stores an empty value",
     run: (context) =>
       inSpace(context, {}, async ([client]) => {
         await client!.put(text("key"), bytes());
@@ -125,7 +133,7 @@ export const STORE_CASES: readonly StoreCase[] = [
       }),
   },
   {
-    name: "many clients at once get what is theirs",
+    name: "concurrent clients each read their own writes",
     run: (context) =>
       inSpace(context, { clients: CLIENTS }, async (clients) => {
         const work = Array.from({ length: CLIENTS }, async (_, i) => {
@@ -141,7 +149,7 @@ export const STORE_CASES: readonly StoreCase[] = [
       }),
   },
   {
-    name: "compare-and-set replaces what is expected, and of many clients nobody's update is lost",
+    name: "compare-and-set replaces only the expected value, and loses no concurrent updates",
     run: (context) =>
       inSpace(context, { clients: CLIENTS }, async (clients) => {
         const [client] = clients;
@@ -165,11 +173,11 @@ export const STORE_CASES: readonly StoreCase[] = [
         });
         await Promise.all(work);
         const seen = listed((await client!.get(key)).values);
-        expectSame("a counter of all updates", seen, [[SWAPPERS * ROUNDS]]);
+        expectSame("the counter after all increments", seen, [[SWAPPERS * ROUNDS]]);
       }),
   },
   {
-    name: "a record that expires is gone after its time, and others stay",
+    name: "a record expires after its TTL, and other records remain",
     run: (context) =>
       inSpace(context, {}, async ([client]) => {
         if (client!.expires !== true) throw new Lacking("without expiry");
@@ -182,12 +190,12 @@ export const STORE_CASES: readonly StoreCase[] = [
           while ((await read("swapped")).length > 0);
         }
         while ((await read("short")).length > 0);
-        expectSame("a record without an end", await read("lasting"), [[1]]);
-        expectSame("a record with a later end", await read("long"), [[1]]);
+        expectSame("a record without a TTL", await read("lasting"), [[1]]);
+        expectSame("a record with a longer TTL", await read("long"), [[1]]);
       }),
   },
   {
-    name: "a read beside a write finds one of two values, and nothing between",
+    name: "a read concurrent with a write returns the old or the new value, never a mix",
     run: (context) =>
       inSpace(context, { clients: CLIENTS }, async (clients) => {
         const key = text("key");
@@ -198,14 +206,14 @@ export const STORE_CASES: readonly StoreCase[] = [
             const [value] = (await clients[i % clients.length]!.get(key)).values;
             const seen = { length: value?.length, bytes: [...new Set(value)] };
             const wanted = seen.bytes[0] === round ? round : round - 1;
-            expectSame("what was read", seen, { length: VALUE_BYTES, bytes: [wanted] });
+            expectSame("the value that was read", seen, { length: VALUE_BYTES, bytes: [wanted] });
           });
           await Promise.all([written, ...reads]);
         }
       }),
   },
   {
-    name: "a scan goes in the order of the bytes, and on from where it ended",
+    name: "a scan returns keys in bytewise order, and resumes where the previous page ended",
     needs: "scans",
     run: (context) =>
       inSpace(context, { scans: true }, async ([client]) => {
@@ -221,11 +229,13 @@ export const STORE_CASES: readonly StoreCase[] = [
           }
           from = page.next;
         }
-        expectSame("the keys from 1,0 on", seen, [[1, 0], [1, 255], [200], [200, 1], [255]]);
+        expectSame("the keys scanned from [1,0]", seen, [[1, 0], [1, 255], [200], [200, 1], [255]]);
       }),
   },
   {
-    name: "a space is marked as ours, read only with records, and removed as a whole",
+    name:
+      "a space is marked as owned by ringbench, cannot be read " +
+      "while empty, and is cleared entirely",
     run: (context) =>
       onStore(context, {}, async (store, entry) => {
         const owner = async (what: string, wanted: string) => {
@@ -233,7 +243,7 @@ export const STORE_CASES: readonly StoreCase[] = [
         };
         await owner("of an empty space", "nobody");
         await expectRefusal(
-          "reading a space without records",
+          "the error for reading an empty space",
           "STORE_EMPTY",
           enterSpace(store, { ...entry, isNew: false }),
         );
@@ -245,7 +255,7 @@ export const STORE_CASES: readonly StoreCase[] = [
         await owner("after clear()", "nobody");
         await store.claim();
         const left = listed((await store.clients[0]!.get(text("a"))).values);
-        expectSame("a record of before clear()", left, []);
+        expectSame("a record written before clear()", left, []);
       }),
   },
 ];

@@ -1,20 +1,20 @@
-//! The benchmarks, with the names and the meaning that they have in db_bench.
+//! The benchmarks, which have the same names and semantics as in db_bench.
 
-use crate::figures::Figures;
 use crate::flags::Flags;
 use crate::records::{Random, Values, new_key, set_key};
+use crate::stats::Stats;
 use crate::store::{Kind, Result, Store};
 use std::io::ErrorKind;
 
-/// Puts of `fillbatch` in one commit.
+/// Number of puts per commit in `fillbatch`.
 const BATCH: u64 = 1000;
-/// `fillsync` has so many times fewer keys and operations.
+/// `fillsync` divides the number of keys and operations by this factor.
 const SYNC_DIVISOR: u64 = 1000;
 
 pub fn run(kind: &Kind, flags: &Flags) -> Result<()> {
     print_settings(kind, flags);
     if !flags.use_existing_db {
-        empty(flags)?;
+        remove_db(flags)?;
     }
     let mut store = (kind.open)(flags)?;
     let mut bench = Bench {
@@ -24,23 +24,24 @@ pub fn run(kind: &Kind, flags: &Flags) -> Result<()> {
         copy: vec![0; flags.value_size],
     };
     for name in &flags.benchmarks {
-        // Tells that the benchmark before has ended; a wait belongs to it.
+        // This line marks the end of the previous benchmark, which includes any compaction wait.
         if name != "waitforcompaction" {
             println!("DB path: [{}]", flags.db.display());
         }
         if name.starts_with("fill") {
             drop(store);
-            empty(flags)?;
+            remove_db(flags)?;
             store = (kind.open)(flags)?;
         }
         if !bench.run(name, store.as_mut())? {
-            return Err(format!("{} has no benchmark {name}: leave it out", kind.name).into());
+            let advice = "remove it from --benchmarks";
+            return Err(format!("{} has no benchmark {name}: {advice}", kind.name).into());
         }
     }
     Ok(())
 }
 
-/// Lines of a name and a value, up to a line of dashes.
+/// Prints one "name: value" line per setting, followed by a line of dashes.
 fn print_settings(kind: &Kind, flags: &Flags) {
     let packed = (flags.value_size as f64 * flags.compression_ratio) as usize;
     println!("{}: version {}", kind.name, kind.version);
@@ -62,7 +63,7 @@ fn print_settings(kind: &Kind, flags: &Flags) {
     println!("------------------------------------------------");
 }
 
-fn empty(flags: &Flags) -> Result<()> {
+fn remove_db(flags: &Flags) -> Result<()> {
     match std::fs::remove_dir_all(&flags.db) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error.into()),
         _ => Ok(()),
@@ -83,12 +84,12 @@ struct Bench<'a> {
     values: Values,
     /// One stream for all benchmarks, so that reads do not repeat the order of the writes.
     random: Random,
-    /// Where reads put the value of a record.
+    /// Reads copy each value into this buffer.
     copy: Vec<u8>,
 }
 
 impl Bench<'_> {
-    /// Returns whether there is such a benchmark.
+    /// Runs one benchmark. Returns false if the name is unknown.
     fn run(&mut self, name: &str, store: &mut dyn Store) -> Result<bool> {
         let Flags { num, sync, .. } = *self.flags;
         let writes = self.flags.writes.unwrap_or(num);
@@ -107,33 +108,33 @@ impl Bench<'_> {
             "deleterandom" => self.delete(name, store)?,
             "readrandom" => self.get(name, store, 0)?,
             "readmissing" => self.get(name, store, 1)?,
-            "readseq" | "readreverse" => self.pass(name, store)?,
+            "readseq" | "readreverse" => self.scan(name, store)?,
             "seekrandom" => self.seek(name, store)?,
             "compact" => {
-                let mut figures = self.begin();
+                let mut stats = self.begin();
                 if store.compact()? {
-                    figures.ended(1);
-                    figures.print(name, "op", None);
+                    stats.finish_ops(1);
+                    stats.print(name, "op", None);
                 } else {
                     println!("{name:<12} : skipped (it is a B-tree, and has no compaction)");
                 }
             }
             "waitforcompaction" => {
-                let mut figures = Figures::begin(false, 0);
-                let idle = store.rest()?;
-                figures.ended(1);
-                figures.without(idle);
-                figures.print(name, "op", None);
+                let mut stats = Stats::begin(false, 0);
+                let idle = store.wait_until_idle()?;
+                stats.finish_ops(1);
+                stats.exclude_time(idle);
+                stats.print(name, "op", None);
             }
-            // RocksDB prints figures of its own here.
+            // db_bench prints RocksDB's internal statistics here; there is no equivalent.
             "stats" => {}
             _ => return Ok(false),
         }
         Ok(true)
     }
 
-    fn begin(&self) -> Figures {
-        Figures::begin(self.flags.histogram, self.flags.stats_interval_seconds)
+    fn begin(&self) -> Stats {
+        Stats::begin(self.flags.histogram, self.flags.stats_interval_seconds)
     }
 
     fn put(
@@ -147,26 +148,26 @@ impl Bench<'_> {
     ) -> Result<()> {
         let mut key = new_key(self.flags.key_size);
         let step = scattering_step(keys);
-        let mut figures = self.begin();
-        for turn in 0..count {
+        let mut stats = self.begin();
+        for i in 0..count {
             let number = match order {
-                Order::Ascending => turn % keys,
+                Order::Ascending => i % keys,
                 Order::Random => self.random.below(keys),
-                Order::Scattered => (u128::from(turn) * u128::from(step) % u128::from(keys)) as u64,
+                Order::Scattered => (u128::from(i) * u128::from(step) % u128::from(keys)) as u64,
             };
             set_key(&mut key, number);
             let value = self.values.next();
             store.put(&key, value, sync)?;
-            figures.bytes += (key.len() + value.len()) as u64;
-            figures.ended(1);
+            stats.bytes += (key.len() + value.len()) as u64;
+            stats.finish_ops(1);
         }
-        figures.print(name, "write", None);
+        stats.print(name, "write", None);
         Ok(())
     }
 
     fn put_batches(&mut self, name: &str, store: &mut dyn Store, count: u64) -> Result<()> {
         let mut keys = vec![new_key(self.flags.key_size); BATCH as usize];
-        let mut figures = self.begin();
+        let mut stats = self.begin();
         for first in (0..count).step_by(BATCH as usize) {
             let size = BATCH.min(count - first);
             keys.truncate(size as usize);
@@ -175,79 +176,79 @@ impl Bench<'_> {
             }
             let values = self.values.next_many(keys.len());
             store.put_all(&keys, &values, self.flags.sync)?;
-            figures.bytes += size * (self.flags.key_size + self.flags.value_size) as u64;
-            figures.ended(size);
+            stats.bytes += size * (self.flags.key_size + self.flags.value_size) as u64;
+            stats.finish_ops(size);
         }
-        figures.print(name, "write", None);
+        stats.print(name, "write", None);
         Ok(())
     }
 
     fn delete(&mut self, name: &str, store: &mut dyn Store) -> Result<()> {
         let mut key = new_key(self.flags.key_size);
-        let mut figures = self.begin();
+        let mut stats = self.begin();
         for _ in 0..self.flags.deletes.unwrap_or(self.flags.num) {
             set_key(&mut key, self.random.below(self.flags.num));
             store.delete(&key, self.flags.sync)?;
-            figures.ended(1);
+            stats.finish_ops(1);
         }
-        figures.print(name, "delete", None);
+        stats.print(name, "delete", None);
         Ok(())
     }
 
-    /// @param extra bytes by which the keys are longer than those of the records.
+    /// Reads random keys that are `extra` bytes longer than the stored keys.
     fn get(&mut self, name: &str, store: &mut dyn Store, extra: usize) -> Result<()> {
         let mut key = new_key(self.flags.key_size + extra);
         let mut hits = 0;
-        let mut figures = self.begin();
+        let mut stats = self.begin();
         for _ in 0..self.reads() {
             set_key(&mut key, self.random.below(self.flags.num));
-            let (copy, bytes) = (&mut self.copy, &mut figures.bytes);
+            let (copy, bytes) = (&mut self.copy, &mut stats.bytes);
             hits += u64::from(store.get(&key, &mut |key, value| {
-                *bytes += keep(copy, key, value);
+                *bytes += copy_value(copy, key, value);
             })?);
-            figures.ended(1);
+            stats.finish_ops(1);
         }
-        figures.print(name, "read", Some(hits));
+        stats.print(name, "read", Some(hits));
         Ok(())
     }
 
-    /// One cursor over all records, each of which counts as an operation.
-    fn pass(&mut self, name: &str, store: &mut dyn Store) -> Result<()> {
+    /// Iterates over the records with one cursor. Each record counts as an operation.
+    fn scan(&mut self, name: &str, store: &mut dyn Store) -> Result<()> {
         let reads = self.reads();
         let mut first = new_key(self.flags.key_size);
         set_key(&mut first, 0);
-        let mut figures = self.begin();
+        let mut stats = self.begin();
         let copy = &mut self.copy;
         let visit = &mut |key: &[u8], value: &[u8]| {
-            figures.bytes += keep(copy, key, value);
-            figures.ended(1);
+            stats.bytes += copy_value(copy, key, value);
+            stats.finish_ops(1);
         };
         if name == "readreverse" {
             store.scan_back(reads, visit)?;
         } else {
             store.scan(&first, reads, visit)?;
         }
-        figures.print(name, "read", None);
+        stats.print(name, "read", None);
         Ok(())
     }
 
     fn seek(&mut self, name: &str, store: &mut dyn Store) -> Result<()> {
         let mut key = new_key(self.flags.key_size);
         let mut hits = 0;
-        let mut figures = self.begin();
+        let mut stats = self.begin();
         for _ in 0..self.reads() {
             set_key(&mut key, self.random.below(self.flags.num));
-            let (copy, bytes) = (&mut self.copy, &mut figures.bytes);
+            let (copy, bytes) = (&mut self.copy, &mut stats.bytes);
             let mut is_hit = false;
-            // Without `--seek_nexts`, db_bench looks at the key alone.
+            // Without `--seek_nexts`, db_bench reads only the key that the seek found.
             store.scan(&key, self.flags.seek_nexts.max(1), &mut |found, value| {
                 is_hit |= found == key;
-                *bytes += keep(copy, found, value);
+                *bytes += copy_value(copy, found, value);
             })?;
             hits += u64::from(is_hit);
-            figures.ended(1);
+            stats.finish_ops(1);
         }
-        figures.print(name, "seek", Some(hits));
+        stats.print(name, "seek", Some(hits));
         Ok(())
     }
 
@@ -256,14 +257,14 @@ impl Bench<'_> {
     }
 }
 
-/// Copies a value to where the caller owns it, and returns the bytes of the record.
-fn keep(copy: &mut Vec<u8>, key: &[u8], value: &[u8]) -> u64 {
+/// Copies a value into the caller's buffer, and returns the record's size in bytes.
+fn copy_value(copy: &mut Vec<u8>, key: &[u8], value: &[u8]) -> u64 {
     copy.clear();
     copy.extend_from_slice(value);
     (key.len() + value.len()) as u64
 }
 
-/// A step that visits each of `keys` numbers once, far from the one before.
+/// Returns a stride that visits each number below `keys` once, each far from the previous one.
 fn scattering_step(keys: u64) -> u64 {
     let is_coprime = |step: &u64| {
         let (mut a, mut b) = (*step, keys);

@@ -1,9 +1,9 @@
-//! Times the operations of a benchmark, and prints them as db_bench does.
+//! Times the operations of a benchmark, and prints the results in db_bench's format.
 
 use std::io::Write;
 use std::time::{Duration, Instant};
 
-pub struct Figures {
+pub struct Stats {
     start: Instant,
     last: Instant,
     pub operations: u64,
@@ -13,7 +13,7 @@ pub struct Figures {
     ticks: Option<Ticks>,
 }
 
-/// Progress is looked at after so many operations.
+/// Number of operations between checks whether a progress line is due.
 const TICK_OPERATIONS: u64 = 1000;
 
 struct Ticks {
@@ -22,7 +22,7 @@ struct Ticks {
     operations: u64,
 }
 
-impl Figures {
+impl Stats {
     pub fn begin(is_timed: bool, tick_seconds: u64) -> Self {
         let now = Instant::now();
         let every = Duration::from_secs(tick_seconds);
@@ -36,13 +36,13 @@ impl Figures {
         }
     }
 
-    /// So much of the time was not for the store.
-    pub fn without(&mut self, time: Duration) {
+    /// Subtracts idle time from the elapsed time.
+    pub fn exclude_time(&mut self, time: Duration) {
         self.start += time;
     }
 
-    /// One call of the store has ended, which counts as `operations`.
-    pub fn ended(&mut self, operations: u64) {
+    /// Records a completed call to the store, which counts as the given number of operations.
+    pub fn finish_ops(&mut self, operations: u64) {
         let before = self.operations;
         self.operations += operations;
         if let Some(histogram) = &mut self.histogram {
@@ -58,22 +58,22 @@ impl Figures {
     fn tick(&mut self) {
         let Some(ticks) = &mut self.ticks else { return };
         let now = Instant::now();
-        let (part, whole) = (now - ticks.since, now - self.start);
+        let (part, total) = (now - ticks.since, now - self.start);
         if part < ticks.every {
             return;
         }
         let (done, all) = (self.operations - ticks.operations, self.operations);
-        let (part, whole) = (part.as_secs_f64(), whole.as_secs_f64());
-        let rates = format!("({:.1},{:.1})", done as f64 / part, all as f64 / whole);
+        let (part, total) = (part.as_secs_f64(), total.as_secs_f64());
+        let rates = format!("({:.1},{:.1})", done as f64 / part, all as f64 / total);
         eprintln!(
-            "... thread 0: ({done},{all}) ops and {rates} ops/second in ({part:.6},{whole:.6}) seconds"
+            "... thread 0: ({done},{all}) ops and {rates} ops/second in ({part:.6},{total:.6}) seconds"
         );
         ticks.since = now;
         ticks.operations = all;
     }
 
-    /// @param what the operation, for the histogram.
-    pub fn print(&self, name: &str, what: &str, found: Option<u64>) {
+    /// Prints the result line and the histogram, which is labelled with `operation`.
+    pub fn print(&self, name: &str, operation: &str, found: Option<u64>) {
         let seconds = self.start.elapsed().as_secs_f64();
         let operations = self.operations;
         let rate = operations as f64 / seconds;
@@ -85,15 +85,15 @@ impl Figures {
              {operations} operations; {megabytes:6.1} MB/s{found}"
         );
         if let Some(histogram) = &self.histogram {
-            histogram.print(what);
+            histogram.print(operation);
         }
-        // Whoever reads the lines shall know at once.
+        // Flush, so that the parent process sees the result immediately.
         let _ = std::io::stdout().flush();
     }
 }
 
-/// Numbers of operations by whole microseconds, in buckets that are each 1.5 times as wide as the
-/// one before.
+/// Counts operations by latency in integer microseconds. Each bucket is 1.5 times as wide as the
+/// previous one.
 #[derive(Default)]
 struct Histogram {
     counts: Vec<u64>,
@@ -103,7 +103,7 @@ struct Histogram {
     max: u64,
 }
 
-/// Upper limits of the buckets, which include them.
+/// The inclusive upper bounds of the buckets.
 fn limits() -> impl Iterator<Item = u64> {
     std::iter::successors(Some(1), |&limit: &u64| Some((limit * 3 / 2).max(limit + 1)))
 }
@@ -121,9 +121,9 @@ impl Histogram {
         self.sum += micros;
     }
 
-    fn print(&self, what: &str) {
+    fn print(&self, operation: &str) {
         let average = self.sum as f64 / self.count.max(1) as f64;
-        println!("Microseconds per {what}:");
+        println!("Microseconds per {operation}:");
         println!("Count: {} Average: {average:.4}", self.count);
         println!("Min: {}  Max: {}", self.min, self.max);
         let mut from = 0;

@@ -1,4 +1,4 @@
-//! The flags of db_bench that have a meaning for these stores. Any other is refused by name.
+//! The db_bench flags that apply to these stores. Any other flag is an error.
 
 use std::path::PathBuf;
 
@@ -9,23 +9,23 @@ pub struct Flags {
     pub use_existing_db: bool,
     /// Number of keys; benchmarks draw from 0 to `num - 1`.
     pub num: u64,
-    /// Operations of a benchmark that reads, writes or deletes; without them `num`.
+    /// Number of operations per read, write or delete benchmark. Each defaults to `num`.
     pub reads: Option<u64>,
     pub writes: Option<u64>,
     pub deletes: Option<u64>,
-    /// Bytes.
+    /// Sizes in bytes.
     pub key_size: usize,
     pub value_size: usize,
     pub cache_size: usize,
     pub write_buffer_size: usize,
-    /// Size of level 1; without it as each store has it.
+    /// Size of level 1 in bytes. `None` uses the store's default.
     pub max_bytes_for_level_base: Option<u64>,
-    /// Size to which values compress, as a share of their own.
+    /// Compressed size of a value, as a fraction of its original size.
     pub compression_ratio: f64,
     pub lz4: bool,
-    /// Bits of the filters for each key; none below 1.
+    /// Bloom filter bits per key. A value below 1 disables the filters.
     pub bloom_bits: f64,
-    /// Whether RocksDB keeps values apart from their keys, from a size in bytes on.
+    /// Whether RocksDB stores values of at least `min_blob_size` bytes in separate blob files.
     pub enable_blob_files: bool,
     pub min_blob_size: u64,
     pub seed: u64,
@@ -38,10 +38,10 @@ pub struct Flags {
 }
 
 impl Flags {
-    pub fn parse(words: impl Iterator<Item = String>) -> Result<Self, String> {
+    pub fn parse(args: impl Iterator<Item = String>) -> Result<Self, String> {
         let mut flags = Self::defaults();
-        for word in words {
-            let given = word.trim_start_matches('-');
+        for arg in args {
+            let given = arg.trim_start_matches('-');
             let (name, value) = given.split_once('=').unwrap_or((given, "1"));
             flags.set(name, value)?;
         }
@@ -81,7 +81,7 @@ impl Flags {
             "engine" => self.engine = value.into(),
             "benchmarks" => self.benchmarks = value.split(',').map(String::from).collect(),
             "db" => self.db = value.into(),
-            "use_existing_db" => self.use_existing_db = switch(name, value)?,
+            "use_existing_db" => self.use_existing_db = parse_bool(name, value)?,
             "num" => self.num = number::<u64>(name, value)?.max(1),
             "reads" => self.reads = Some(number(name, value)?),
             "writes" => self.writes = Some(number(name, value)?),
@@ -96,34 +96,34 @@ impl Flags {
             "compression_ratio" => self.compression_ratio = number(name, value)?,
             "compression_type" => self.lz4 = one_of(name, value, &["none", "lz4"])? == 1,
             "bloom_bits" => self.bloom_bits = number(name, value)?,
-            "enable_blob_files" => self.enable_blob_files = switch(name, value)?,
+            "enable_blob_files" => self.enable_blob_files = parse_bool(name, value)?,
             "min_blob_size" => self.min_blob_size = number(name, value)?,
             "seed" => self.seed = number(name, value)?,
-            "sync" => self.sync = switch(name, value)?,
+            "sync" => self.sync = parse_bool(name, value)?,
             "seek_nexts" => self.seek_nexts = number(name, value)?,
-            "histogram" => self.histogram = switch(name, value)?,
+            "histogram" => self.histogram = parse_bool(name, value)?,
             "stats_interval_seconds" => self.stats_interval_seconds = number(name, value)?,
-            // RocksDB would write its statistics to a log of its own.
+            // Accepted and ignored: it only controls how often RocksDB logs its statistics.
             "stats_dump_period_sec" => {}
             "threads" => drop(one_of(name, value, &["1"])?),
-            // Every write is handed to the kernel, so that there is always a log.
+            // The log cannot be disabled, because every write must reach the kernel.
             "disable_wal" => drop(one_of(name, value, &["0"])?),
-            _ => return Err(format!("there is no flag --{name}")),
+            _ => return Err(format!("unknown flag --{name}")),
         }
         Ok(())
     }
 }
 
 fn number<T: std::str::FromStr>(name: &str, value: &str) -> Result<T, String> {
-    let wrong = |_| format!("--{name}={value} is not a number that it takes");
-    value.parse().map_err(wrong)
+    let error = |_| format!("invalid number for --{name}: {value}");
+    value.parse().map_err(error)
 }
 
-fn switch(name: &str, value: &str) -> Result<bool, String> {
+fn parse_bool(name: &str, value: &str) -> Result<bool, String> {
     Ok(one_of(name, value, &["0", "1", "false", "true"])? % 2 == 1)
 }
 
 fn one_of(name: &str, value: &str, choices: &[&str]) -> Result<usize, String> {
-    let wrong = || format!("--{name}={value}: it takes {} only", choices.join(", "));
-    choices.iter().position(|each| *each == value).ok_or_else(wrong)
+    let error = || format!("--{name} must be one of {}, got {value}", choices.join(", "));
+    choices.iter().position(|choice| *choice == value).ok_or_else(error)
 }

@@ -1,4 +1,4 @@
-//! Keys and values as db_bench makes them, and as ringbench does.
+//! Generates keys and values in the same way as db_bench and ringbench.
 
 /// SplitMix64: Steele, Lea and Flood, "Fast splittable pseudorandom number generators", 2014.
 pub struct Random(pub u64);
@@ -12,14 +12,14 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// 0 to `limit - 1`.
+    /// Returns a random integer in `0..limit`.
     pub fn below(&mut self, limit: u64) -> u64 {
         ((u128::from(self.next()) * u128::from(limit)) >> 64) as u64
     }
 }
 
-/// The number of a record in eight bytes, largest first, followed by the character "0". Keys sort
-/// like their numbers.
+/// Writes a record's number into the first eight bytes of the key, big-endian, so that keys sort in
+/// numeric order. The rest of the key is padded with "0".
 pub fn set_key(key: &mut [u8], number: u64) {
     key[..8].copy_from_slice(&number.to_be_bytes());
 }
@@ -33,8 +33,8 @@ const POOL_BYTES: usize = 4 << 20;
 /// Bytes of one compressible piece.
 const PIECE: usize = 100;
 
-/// Values that are consecutive parts of a pool. The first `ratio` of each of its pieces is random,
-/// and is repeated until the piece is full.
+/// Generates values as consecutive slices of a pool. Each piece of the pool is a random prefix,
+/// repeated to fill the piece, so that the data compresses to the fraction `ratio`.
 pub struct Values {
     pool: Vec<u8>,
     bytes: usize,
@@ -44,11 +44,11 @@ pub struct Values {
 impl Values {
     pub fn new(seed: u64, ratio: f64, bytes: usize) -> Self {
         let mut random = Random(seed);
-        let own = ((PIECE as f64 * ratio) as usize).clamp(1, PIECE);
+        let random_bytes = ((PIECE as f64 * ratio) as usize).clamp(1, PIECE);
         let pieces = POOL_BYTES.max(bytes).div_ceil(PIECE);
         let mut pool = Vec::with_capacity(pieces * PIECE);
         for _ in 0..pieces {
-            let piece: Vec<u8> = (0..own).map(|_| b' ' + random.below(95) as u8).collect();
+            let piece: Vec<u8> = (0..random_bytes).map(|_| b' ' + random.below(95) as u8).collect();
             pool.extend(piece.iter().cycle().take(PIECE));
         }
         Self { pool, bytes, at: 0 }
@@ -59,7 +59,7 @@ impl Values {
         &self.pool[range]
     }
 
-    /// A batch holds several values at once.
+    /// Returns `count` values that can be borrowed at the same time, for a batch.
     pub fn next_many(&mut self, count: usize) -> Vec<&[u8]> {
         let ranges: Vec<_> = (0..count).map(|_| self.next_range()).collect();
         ranges.into_iter().map(|range| &self.pool[range]).collect()

@@ -1,8 +1,8 @@
-//! What the benchmarks ask of a store.
+//! The interface that the benchmarks use to drive a store.
 //!
-//! A write has been handed to the kernel when it returns, so that it survives the death of the
-//! process; with `sync` it has also reached the device. Reads give the bytes to the caller, who
-//! copies them.
+//! A write has been handed to the kernel when it returns, so that it survives a crash of the
+//! process; with `sync` it has also reached the device. Reads pass borrowed bytes to a callback,
+//! which copies them.
 
 use crate::flags::Flags;
 use crate::stores::{fjall, lmdb, redb};
@@ -15,25 +15,25 @@ pub type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]);
 
 pub trait Store {
     fn put(&mut self, key: &[u8], value: &[u8], sync: bool) -> Result<()>;
-    /// One commit for all.
+    /// Writes all records in a single commit.
     fn put_all(&mut self, keys: &[Vec<u8>], values: &[&[u8]], sync: bool) -> Result<()>;
     fn delete(&mut self, key: &[u8], sync: bool) -> Result<()>;
-    /// Returns whether the key is there.
+    /// Returns whether the key exists.
     fn get(&mut self, key: &[u8], visit: Visit) -> Result<bool>;
-    /// Visits up to `limit` records from `first` on, in ascending order, and returns their number.
+    /// Visits up to `limit` records in ascending order, starting at `first`. Returns the count.
     fn scan(&mut self, first: &[u8], limit: u64, visit: Visit) -> Result<u64>;
-    /// The same from the last record on, in descending order.
+    /// Like `scan`, but in descending order, starting at the last record.
     fn scan_back(&mut self, limit: u64, visit: Visit) -> Result<u64>;
-    /// Waits until the work that writes have left for later is done. Returns for how long it has
-    /// been done, which some stores do not tell at once.
-    fn rest(&mut self) -> Result<Duration>;
-    /// Merges all records into one sorted run. Returns false for a B-tree, which always is one.
+    /// Waits until background flushes and compactions have finished. Returns how long the store
+    /// has already been idle, since some stores must be polled for a while to detect that.
+    fn wait_until_idle(&mut self) -> Result<Duration>;
+    /// Merges all records into one sorted run. Returns false for a B-tree, which has no compaction.
     fn compact(&mut self) -> Result<bool> {
         Ok(false)
     }
 }
 
-/// A store by its name, with what a reader of its figures must know.
+/// Describes a store: its name, how to open it, and the settings printed with its results.
 pub struct Kind {
     pub name: &'static str,
     pub version: &'static str,
@@ -47,8 +47,8 @@ pub struct Kind {
     pub open: fn(&Flags) -> Result<Box<dyn Store>>,
 }
 
-/// The memory of an LSM tree.
-pub fn memory(flags: &Flags) -> String {
+/// Describes the sizes of an LSM tree's cache and memtables.
+pub fn describe_memory(flags: &Flags) -> String {
     format!("{} bytes, and memtables of {}", flags.cache_size, flags.write_buffer_size)
 }
 

@@ -1,5 +1,5 @@
 use crate::flags::Flags;
-use crate::store::{Kind, Result, Store, Visit, memory};
+use crate::store::{Kind, Result, Store, Visit, describe_memory};
 use fjall::compaction::Leveled;
 use fjall::config::{BloomConstructionPolicy, CompressionPolicy, FilterPolicy, FilterPolicyEntry};
 use fjall::{CompressionType, Database, Guard, Keyspace, KeyspaceCreateOptions, PersistMode};
@@ -12,7 +12,7 @@ pub const KIND: Kind = Kind {
     // PersistMode::Buffer flushes the buffer of the journal with write(2).
     commit: "PersistMode::Buffer after each write",
     is_lsm: true,
-    cache: memory,
+    cache: describe_memory,
     tuning: None,
     open: |flags| Ok(Box::new(Fjall::open(flags)?)),
 };
@@ -29,8 +29,8 @@ impl Fjall {
         Ok(Self { db, records })
     }
 
-    fn written(&self, sync: bool) -> Result<()> {
-        // A single write is handed to the kernel by itself.
+    fn finish_write(&self, sync: bool) -> Result<()> {
+        // fjall hands a single write to the kernel automatically, so only a sync needs a call.
         if sync {
             self.db.persist(PersistMode::SyncData)?;
         }
@@ -47,7 +47,7 @@ fn options(flags: &Flags) -> KeyspaceCreateOptions {
     };
     let mut leveled = Leveled::default();
     if let Some(bytes) = flags.max_bytes_for_level_base {
-        // Level 1 has as many tables as start a compaction of level 0, which are four.
+        // Level 1 holds four tables, the same number that triggers a compaction of level 0.
         leveled = leveled.with_table_target_size(bytes / 4);
     }
     KeyspaceCreateOptions::default()
@@ -70,7 +70,7 @@ fn visit_all(records: impl Iterator<Item = Guard>, limit: u64, visit: Visit) -> 
 impl Store for Fjall {
     fn put(&mut self, key: &[u8], value: &[u8], sync: bool) -> Result<()> {
         self.records.insert(key, value)?;
-        self.written(sync)
+        self.finish_write(sync)
     }
 
     fn put_all(&mut self, keys: &[Vec<u8>], values: &[&[u8]], sync: bool) -> Result<()> {
@@ -84,7 +84,7 @@ impl Store for Fjall {
 
     fn delete(&mut self, key: &[u8], sync: bool) -> Result<()> {
         self.records.remove(key)?;
-        self.written(sync)
+        self.finish_write(sync)
     }
 
     fn get(&mut self, key: &[u8], visit: Visit) -> Result<bool> {
@@ -101,16 +101,17 @@ impl Store for Fjall {
         visit_all(self.records.iter().rev(), limit, visit)
     }
 
-    /// It does not tell when it is done: a compaction may follow a flush, and another that one.
-    fn rest(&mut self) -> Result<Duration> {
-        let mut busy = Instant::now();
-        while busy.elapsed() < Duration::from_millis(200) {
+    /// fjall cannot wait for its background work, and one flush or compaction may trigger another,
+    /// so this polls until the store has been idle for 200 ms.
+    fn wait_until_idle(&mut self) -> Result<Duration> {
+        let mut last_busy = Instant::now();
+        while last_busy.elapsed() < Duration::from_millis(200) {
             std::thread::sleep(Duration::from_millis(20));
             if self.db.outstanding_flushes() + self.db.active_compactions() > 0 {
-                busy = Instant::now();
+                last_busy = Instant::now();
             }
         }
-        Ok(busy.elapsed())
+        Ok(last_busy.elapsed())
     }
 
     /// `major_compact` merges tables only, so the memtable is flushed first.

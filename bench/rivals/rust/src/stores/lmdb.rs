@@ -6,14 +6,14 @@ use std::ops::Bound;
 use std::time::Duration;
 
 pub const KIND: Kind = Kind {
-    // `lmdb` is the engine of that name, which is used through Node.
+    // The name `lmdb` is taken by the ringbench engine that uses LMDB through a Node binding.
     name: "lmdb-native",
     version: concat!("heed ", env!("VERSION_HEED")),
-    // A commit writes its pages with write(2). MDB_NOSYNC leaves out the syncs after that, and
-    // MDB_NOMETASYNC only the second of them.
+    // A commit writes its pages with write(2). MDB_NOSYNC skips both of the syncs that follow,
+    // whereas MDB_NOMETASYNC would skip only the second.
     commit: "MDB_NOSYNC",
     is_lsm: false,
-    cache: |_| "that of the kernel".into(),
+    cache: |_| "the kernel's page cache".into(),
     tuning: None,
     open: |flags| Ok(Box::new(Lmdb::open(flags)?)),
 };
@@ -38,8 +38,8 @@ impl Lmdb {
         // SAFETY: no other process opens the file, and a store that lost power is not opened again.
         let env = unsafe { options.flags(EnvFlags::NO_SYNC).open(&flags.db)? };
         let records = env
-            .create_databases_and_commit(env.write_txn()?, |opener, begun| {
-                opener.create_database(begun, None).map(CommitOrAbort::<_, ()>::Commit)
+            .create_databases_and_commit(env.write_txn()?, |opener, txn| {
+                opener.create_database(txn, None).map(CommitOrAbort::<_, ()>::Commit)
             })?
             .unwrap_commit();
         Ok(Self { env, records, reader: None })
@@ -51,9 +51,9 @@ impl Lmdb {
         work: impl FnOnce(&Records, &mut RwTxn) -> heed::Result<()>,
     ) -> Result<()> {
         self.reader = None;
-        let mut begun = self.env.write_txn()?;
-        work(&self.records, &mut begun)?;
-        begun.commit()?;
+        let mut txn = self.env.write_txn()?;
+        work(&self.records, &mut txn)?;
+        txn.commit()?;
         if sync {
             self.env.force_sync()?;
         }
@@ -70,17 +70,17 @@ impl Lmdb {
 
 impl Store for Lmdb {
     fn put(&mut self, key: &[u8], value: &[u8], sync: bool) -> Result<()> {
-        self.write(sync, |records, begun| records.put(begun, key, value))
+        self.write(sync, |records, txn| records.put(txn, key, value))
     }
 
     fn put_all(&mut self, keys: &[Vec<u8>], values: &[&[u8]], sync: bool) -> Result<()> {
-        self.write(sync, |records, begun| {
-            keys.iter().zip(values).try_for_each(|(key, value)| records.put(begun, key, value))
+        self.write(sync, |records, txn| {
+            keys.iter().zip(values).try_for_each(|(key, value)| records.put(txn, key, value))
         })
     }
 
     fn delete(&mut self, key: &[u8], sync: bool) -> Result<()> {
-        self.write(sync, |records, begun| records.delete(begun, key).map(drop))
+        self.write(sync, |records, txn| records.delete(txn, key).map(drop))
     }
 
     fn get(&mut self, key: &[u8], visit: Visit) -> Result<bool> {
@@ -117,7 +117,7 @@ impl Store for Lmdb {
         Ok(count)
     }
 
-    fn rest(&mut self) -> Result<Duration> {
+    fn wait_until_idle(&mut self) -> Result<Duration> {
         Ok(Duration::ZERO)
     }
 }

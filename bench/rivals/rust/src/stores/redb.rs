@@ -12,7 +12,7 @@ pub const KIND: Kind = Kind {
     name: "redb",
     version: env!("VERSION_REDB"),
     // Durability::None keeps a commit in the process. Durability::Immediate writes its pages with
-    // write(2) and syncs the file; without that sync it promises what `os` means.
+    // write(2) and syncs the file; without that sync it matches ringbench's durability level `os`.
     commit: "Durability::Immediate without its fsync",
     is_lsm: false,
     cache: |flags| format!("{} bytes", flags.cache_size),
@@ -41,9 +41,9 @@ impl Redb {
         let backend = Unsynced { file: FileBackend::new(file), syncs: syncs.clone() };
         let db =
             Database::builder().set_cache_size(flags.cache_size).create_with_backend(backend)?;
-        let begun = db.begin_write()?;
-        begun.open_table(RECORDS)?;
-        begun.commit()?;
+        let txn = db.begin_write()?;
+        txn.open_table(RECORDS)?;
+        txn.commit()?;
         Ok(Self { db, syncs, reader: None })
     }
 
@@ -54,9 +54,9 @@ impl Redb {
     ) -> Result<()> {
         self.reader = None;
         self.syncs.store(sync, Ordering::Relaxed);
-        let begun = self.db.begin_write()?;
-        work(&mut begun.open_table(RECORDS)?)?;
-        Ok(begun.commit()?)
+        let txn = self.db.begin_write()?;
+        work(&mut txn.open_table(RECORDS)?)?;
+        Ok(txn.commit()?)
     }
 
     fn reader(&mut self) -> Result<&Records> {
@@ -117,12 +117,12 @@ impl Store for Redb {
         Ok(count)
     }
 
-    fn rest(&mut self) -> Result<Duration> {
+    fn wait_until_idle(&mut self) -> Result<Duration> {
         Ok(Duration::ZERO)
     }
 }
 
-/// A file that is synced only when asked to.
+/// A file backend that skips fsync unless `syncs` is set.
 #[derive(Debug)]
 struct Unsynced {
     file: FileBackend,

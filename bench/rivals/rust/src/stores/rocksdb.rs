@@ -1,17 +1,17 @@
 use crate::flags::Flags;
-use crate::store::{Kind, Result, Store, Visit, memory};
+use crate::store::{Kind, Result, Store, Visit, describe_memory};
 use rocksdb::{BlockBasedOptions, Cache, DB, DBCompressionType, DBRawIterator, Options};
 use rocksdb::{DataBlockIndexType, WaitForCompactOptions, WriteBatch, WriteOptions};
 use std::time::Duration;
 
 pub const KIND: Kind = Kind {
-    // `rocksdb` is the engine of that name, which is used through Node.
+    // The name `rocksdb` is taken by the ringbench engine that uses RocksDB through a Node binding.
     name: "rocksdb-native",
     version: env!("VERSION_LIBROCKSDB_SYS"),
     // Unless manual_wal_flush is set, each write goes to the log with write(2).
-    commit: "the log without sync",
+    commit: "write-ahead log without sync",
     is_lsm: true,
-    cache: memory,
+    cache: describe_memory,
     tuning: None,
     open: |flags| Ok(Box::new(Rocks::open(flags, false)?)),
 };
@@ -33,11 +33,11 @@ struct Rocks {
 }
 
 impl Rocks {
-    /// What is not set here is as in db_bench: two memtables, compaction by levels.
+    /// Options that are not set here match db_bench's defaults: two memtables, levelled compaction.
     fn open(flags: &Flags, is_tuned: bool) -> Result<Self> {
         let mut blocks = BlockBasedOptions::default();
         // This kind of cache is RocksDB's default, and include/rocksdb/cache.h recommends it.
-        // It holds blocks only, so with blob files an LRU cache takes both blocks and values.
+        // It holds blocks only, so with blob files an LRU cache holds both blocks and values.
         let cache = match flags.enable_blob_files {
             true => Cache::new_lru_cache(flags.cache_size),
             false => Cache::new_hyper_clock_cache(flags.cache_size, 0),
@@ -62,7 +62,7 @@ impl Rocks {
         options.set_write_buffer_size(flags.write_buffer_size);
         if let Some(bytes) = flags.max_bytes_for_level_base {
             options.set_max_bytes_for_level_base(bytes);
-            // By default too, level 1 has four tables.
+            // Keep the default ratio of four tables in level 1.
             options.set_target_file_size_base(bytes / 4);
         }
         options.set_enable_blob_files(flags.enable_blob_files);
@@ -76,7 +76,7 @@ impl Rocks {
         Ok(Self { db, unsynced: WriteOptions::default(), synced })
     }
 
-    fn writing(&self, sync: bool) -> &WriteOptions {
+    fn write_options(&self, sync: bool) -> &WriteOptions {
         if sync { &self.synced } else { &self.unsynced }
     }
 }
@@ -102,7 +102,7 @@ fn visit_all(
 
 impl Store for Rocks {
     fn put(&mut self, key: &[u8], value: &[u8], sync: bool) -> Result<()> {
-        Ok(self.db.put_opt(key, value, self.writing(sync))?)
+        Ok(self.db.put_opt(key, value, self.write_options(sync))?)
     }
 
     fn put_all(&mut self, keys: &[Vec<u8>], values: &[&[u8]], sync: bool) -> Result<()> {
@@ -110,11 +110,11 @@ impl Store for Rocks {
         for (key, value) in keys.iter().zip(values) {
             batch.put(key, value);
         }
-        Ok(self.db.write_opt(batch, self.writing(sync))?)
+        Ok(self.db.write_opt(batch, self.write_options(sync))?)
     }
 
     fn delete(&mut self, key: &[u8], sync: bool) -> Result<()> {
-        Ok(self.db.delete_opt(key, self.writing(sync))?)
+        Ok(self.db.delete_opt(key, self.write_options(sync))?)
     }
 
     fn get(&mut self, key: &[u8], visit: Visit) -> Result<bool> {
@@ -135,7 +135,7 @@ impl Store for Rocks {
         visit_all(&mut records, |records| records.prev(), limit, visit)
     }
 
-    fn rest(&mut self) -> Result<Duration> {
+    fn wait_until_idle(&mut self) -> Result<Duration> {
         self.db.wait_for_compact(&WaitForCompactOptions::default())?;
         Ok(Duration::ZERO)
     }
