@@ -1,25 +1,24 @@
-// The errors of requests. Dispatch on `code`, never on the message.
+// The errors of cluster requests. Dispatch on `code`, never on the message.
 
 /**
- * - `CLUSTER_SETTINGS`: the settings of a keyspace or request are impossible: W over N, a level
- *   that the topology cannot provide, an unknown data centre.
+ * - `CLUSTER_SETTINGS`: the settings of a keyspace or request are invalid: W greater than N, a
+ *   level that the topology cannot provide, an unknown data centre.
  * - `CLUSTER_KEYSPACE`: the keyspace does not exist, or does not support the operation.
- * - `CLUSTER_LIMIT`: a key or value exceeds the limit of the keyspace, or an answer that of the
- *   client.
+ * - `CLUSTER_LIMIT`: a key or value exceeds the keyspace's limit, or a response exceeds the
+ *   client's limit.
  * - `CLUSTER_UNAVAILABLE`: too few replicas are up. Nothing was sent.
- * - `CLUSTER_QUORUM`: so many replicas failed that the others cannot form a quorum.
- * - `CLUSTER_TIMEOUT`: the deadline passed before enough replicas had answered; or a retry came too
- *   late to find out whether the first try took effect.
- * - `CLUSTER_OVERLOADED`: the node has too much to do, and refused the request before doing
- *   anything.
- * - `CLUSTER_SIBLINGS`: a write without a context, to a key that has too many siblings.
- * - `CLUSTER_EPOCH`: the node and the caller know different rings.
+ * - `CLUSTER_QUORUM`: too many replicas failed for the rest to form a quorum.
+ * - `CLUSTER_TIMEOUT`: the deadline passed before enough replicas had responded; or a retry came
+ *   too late to determine whether the first attempt took effect.
+ * - `CLUSTER_OVERLOADED`: the node is overloaded, and rejected the request without executing it.
+ * - `CLUSTER_SIBLINGS`: a write without a context was sent to a key that has too many siblings.
+ * - `CLUSTER_EPOCH`: the node and the caller use different versions of the ring.
  * - `CLUSTER_CLOCK`: a timestamp is too far ahead of a replica's clock.
  * - `CLUSTER_CONTEXT`: the context does not come from a read of this store.
- * - `CLUSTER_MESSAGE`: a malformed message from another node or a client. Has `position`.
+ * - `CLUSTER_MESSAGE`: a message from another node or a client is malformed. Sets `position`.
  * - `CLUSTER_CLOSED`: the node or client is closed or not yet open.
- * - `CLUSTER_CHANGE`: the ring cannot be changed in this way, or not now.
- * - `CLUSTER_REFUSED`: the other nodes refuse this one as a member.
+ * - `CLUSTER_CHANGE`: the requested ring change is invalid, or not possible at the moment.
+ * - `CLUSTER_REFUSED`: the other nodes refused to admit this node as a member.
  */
 export const CLUSTER_ERROR_CODES = [
   "CLUSTER_SETTINGS",
@@ -48,7 +47,7 @@ export type WriteFate = "not-done" | "unknown";
 
 export interface ClusterErrorDetails {
   readonly fate?: WriteFate;
-  /** The offset of the mistake in the message, in bytes. */
+  /** The byte offset at which the message is malformed. */
   readonly position?: number;
 }
 
@@ -66,10 +65,10 @@ export class ClusterError extends Error {
   }
 }
 
-/** Makes the error for a malformed message. */
+/** Creates the error for a malformed message. */
 export function messageError(position: number, what: string): ClusterError {
   const message =
-    `not a message at byte ${position}: ${what}; ` +
-    "see that all nodes and clients run the same version";
+    `malformed message at byte ${position}: ${what}; check that all ` +
+    "nodes and clients run the same version";
   return new ClusterError("CLUSTER_MESSAGE", message, { position });
 }

@@ -1,5 +1,5 @@
-// The keyspaces of one node (`Hosting`): each has a store of its own, which keeps versions
-// (`HostedStore`) or, when it is linearizable, registers (`RegisterStore`).
+// The keyspaces of one node (`Hosting`). Each has its own store, which holds versioned values
+// (`HostedStore`) or, if the keyspace is linearizable, registers (`RegisterStore`).
 //
 // Invariants:
 //  I1. Every store that was opened is closed, whatever else fails.
@@ -50,7 +50,7 @@ interface HostingParts {
   readonly send: (to: NodeId, message: Message) => void;
   readonly watch: (work: Promise<unknown>) => void;
   readonly pending: ((vnode: number) => readonly NodeId[]) | undefined;
-  /** Undefined if replicas are not compared. */
+  /** Undefined if anti-entropy is disabled. */
   readonly antiEntropy: AntiEntropySettings | undefined;
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
@@ -66,7 +66,7 @@ export class Hosting {
   readonly repairs: Repairs | undefined;
   readonly #parts: HostingParts;
   readonly #keepers: Pick<StoreKeeper<KeptStore>, "stop" | "close">[] = [];
-  /** The stores of versions, by keyspace. */
+  /** The stores of versioned (not linearizable) keyspaces, by keyspace name. */
   readonly #stores = new Map<string, HostedStore>();
   readonly #versionKeepers = new Map<string, StoreKeeper<HostedStore>>();
   /** The voters of linearizable keyspaces, by keyspace. */
@@ -74,7 +74,7 @@ export class Hosting {
   #ownership: Ownership;
   /** Newest epoch whose local writes have all settled; replicas are compared under it. */
   #settledEpoch: number;
-  /** Undefined until all keyspaces are served. */
+  /** Undefined until `start` is called. */
   #isUp: ((node: NodeId) => boolean) | undefined;
 
   constructor(parts: HostingParts) {
@@ -85,7 +85,7 @@ export class Hosting {
     if (antiEntropy !== undefined) this.repairs = new Repairs(runtime, antiEntropy, budget);
   }
 
-  /** The keyspaces of versions that may be incomplete on this node. */
+  /** The names of the versioned keyspaces whose data may be incomplete on this node. */
   get lacking(): readonly string[] {
     const lacking = [...this.localKeyspaces.values()].filter(
       ({ completeness }) => !completeness.isWhole,
@@ -93,11 +93,11 @@ export class Hosting {
     return lacking.map(({ keyspace }) => keyspace.name);
   }
 
-  /** Opens the hints, and loads those of an earlier run. Throws EngineError. */
+  /** Opens the hint store, and loads the hints of an earlier run. Throws EngineError. */
   async openHints(dir: string, parts: Omit<HintStoreParts, "engine">): Promise<HintStore> {
     const keeper = this.#keepEngine("hints", dir, {
       onReopened: () => this.#parts.watch(hints.restore()),
-      // Without the hints, anti-entropy repairs their targets.
+      // If the hints are lost, anti-entropy repairs their target nodes.
       isRefillable: this.repairs !== undefined,
     });
     await keeper.open();
@@ -117,7 +117,7 @@ export class Hosting {
     return hints;
   }
 
-  /** Opens the store of votes on the ring. Throws EngineError. */
+  /** Opens the store of this node's votes on ring changes. Throws EngineError. */
   async openVotes(dir: string, { onOpened, onClosing, hasOthers }: VoteStoreUse): Promise<void> {
     const keeper = this.#keepEngine("plan", dir, {
       onReopened: (store) => this.#parts.watch(onOpened(store)),
@@ -133,9 +133,9 @@ export class Hosting {
     else await this.#openStore(keyspace);
   }
 
-  /** Switches all keyspaces to another ring (I2). */
+  /** Switches all keyspaces to a newer ring at once (I2). */
   adopt(ownership: Ownership): void {
-    assert(ownership.epoch > this.#ownership.epoch, "I2: epochs rise");
+    assert(ownership.epoch > this.#ownership.epoch, "I2: the epoch must increase");
     this.#ownership = ownership;
     for (const store of this.#stores.values()) store.adopt(this.#topologyOf(store.local.keyspace));
     for (const electors of this.#voters.values()) electors.adopt(ownership);
@@ -148,16 +148,18 @@ export class Hosting {
   }
 
   /**
-   * Sets aside the data of all stores of versions, since other nodes have taken it over, or this
-   * node was declared gone. True when they are empty, which may be at once. Rejects with an
-   * EngineError.
+   * Moves the data of all versioned keyspaces aside and starts with empty stores, because other
+   * nodes have taken the data over, or this node was declared gone. Returns true once the stores
+   * are empty, synchronously if they already are. Rejects with an EngineError.
    */
   letGo(): MaybePromise<true> {
-    // Where replicas are not compared, the ring never changes.
+    // Without anti-entropy, the ring never changes.
     if (this.repairs === undefined) return true;
     const holding = [...this.#stores.entries()].filter(([, store]) => store.mayHold);
     if (holding.length === 0) return true;
-    const reason = new Error("the node was not on the ring for a while, and others took over");
+    const reason = new Error(
+      "the node was out of the ring for a while, and other nodes took over its data",
+    );
     const anew = holding.map(([name]) => this.#versionKeepers.get(name)!.beginAnew(reason));
     return Promise.all(anew).then(() => true);
   }
@@ -179,7 +181,7 @@ export class Hosting {
     return new Topology(this.#ownership.ring, keyspace, pending);
   }
 
-  /** Starts the voting of registers and the comparison of replicas. Throws EngineError. */
+  /** Starts consensus for linearizable keyspaces, and anti-entropy. Throws EngineError. */
   async start(isUp: (node: NodeId) => boolean): Promise<void> {
     this.#isUp = isUp;
     for (const { registers } of this.served.values()) {
@@ -299,8 +301,8 @@ interface RegisterStoreParts {
 
 /**
  * One linearizable keyspace on this node: its registers, and the engine that stores their votes.
- * Its folder also has the number of the disk: a voter that lost its votes counts as another voter,
- * which does not vote until it has caught up (consensus/standing.ts).
+ * Its folder also holds the disk id: a voter that has lost its votes counts as a new voter, and
+ * does not vote until it has caught up (consensus/voter-eligibility.ts).
  */
 class RegisterStore implements KeptStore {
   readonly registers: Registers;
@@ -352,7 +354,7 @@ interface HostedStoreParts {
   readonly topology: Topology;
   /** Whether the ring has never changed. */
   readonly isFirstRing: boolean;
-  /** Undefined if replicas are not compared; an incomplete one then stays so. */
+  /** Undefined if anti-entropy is disabled; an incomplete replica then stays incomplete. */
   readonly repairs: Repairs | undefined;
   /** Returns the epoch under which replicas are compared. */
   readonly epoch: () => number;
@@ -362,7 +364,7 @@ interface HostedStoreParts {
   readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
 }
 
-/** The open components, in the order of their opening. */
+/** The open components of a store, in the order in which they were opened. */
 interface Opened {
   readonly completeness: Completeness | undefined;
   readonly epochs: ActorEpochs;
@@ -373,11 +375,11 @@ interface Opened {
 }
 
 /**
- * One keyspace of versions on this node, with everything that is opened and closed with it. When
- * its engine has failed for good, the store is replaced (repair/store-keeper.ts).
+ * One versioned keyspace on this node, with all components that are opened and closed with it. If
+ * its engine fails permanently, the store is replaced (repair/store-keeper.ts).
  *
  * Invariants:
- *  I1. Epochs are continued only if no event that they numbered can be lost.
+ *  I1. Actor epochs are reused after a restart only if no write numbered under them can be lost.
  *  I2. An index is saved as complete only after its data engine was closed.
  */
 class HostedStore {
@@ -393,7 +395,7 @@ class HostedStore {
     this.local = local;
   }
 
-  /** Opens the store. Throws EngineError; then nothing is left open. */
+  /** Opens the store. Throws EngineError, and then leaves nothing open. */
   static async open(
     parts: HostedStoreParts,
     folder: StoreFolder,
@@ -401,7 +403,7 @@ class HostedStore {
   ): Promise<HostedStore> {
     const { runtime, keyspace, topology, isFirstRing, repairs } = parts;
     const { name, durability, conflicts, siblingsMax, requestMemory } = keyspace;
-    assert(conflicts !== "linearizable", "registers have no host");
+    assert(conflicts !== "linearizable", "a linearizable keyspace requires a RegisterStore");
     const { clock, probes, files, nodeId, random } = runtime;
     const { dir } = folder;
     const completeness = repairs && new Completeness({ folder, clock, durability, isFirstRing });
@@ -432,7 +434,7 @@ class HostedStore {
       probes.isPlanted("serves-while-rebuilding") ||
       (folder.isSuccessor && probes.isPlanted("empty-store-is-whole"));
     const remains = folder.remains();
-    // The other half is for messages that arrive late.
+    // Retries may use half of the tombstone grace period; the other half is for delayed messages.
     const triesMaxMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
     const local: LocalKeyspace = {
       keyspace,
@@ -477,7 +479,8 @@ class HostedStore {
       replica: this.local.replica,
       settings: repairs!.scrub,
       onLost: () => {
-        // The node's answers about its keys have a gap now.
+        // Data was lost, so this node's earlier confirmations of tombstones no longer hold
+        // (repair/witness.ts).
         repair.witness.interrupt();
         this.#rebuildIfLacking();
       },
@@ -486,14 +489,14 @@ class HostedStore {
     this.#rebuildIfLacking();
   }
 
-  /** Adopts the topology of another ring. */
+  /** Switches to the topology of a newer ring. */
   adopt(topology: Topology): void {
     this.local.topology = topology;
     this.#opened.repair?.adopt(topology);
     this.#rebuildIfLacking();
   }
 
-  /** False only when the store is known to be empty. */
+  /** Whether the store may hold data; false only if it is known to be empty. */
   get mayHold(): boolean {
     const index = this.#opened.repair?.index;
     return index === undefined || !index.isReady || index.keys > 0;
@@ -548,7 +551,7 @@ async function openRepair(
       epoch,
       openEngine: async (dir) => {
         const engine = await openEngine(`${name}-index`, "memory", dir);
-        // A lost index loses no data: it is built again.
+        // Losing the index loses no data, because the index can be rebuilt.
         return new WatchedEngine(engine, (error) => onFailure(error, false));
       },
       send: (to, payload) => send(to, { kind: Kind.entropy, keyspace: name, payload }),

@@ -1,5 +1,5 @@
-// The settings of a keyspace, which never change. Another N needs another keyspace; R, W and the
-// level are given with each request (replication/consistency.ts).
+// The settings of a keyspace, which never change. A different N requires a new keyspace; R, W and
+// the consistency level are set per request (replication/consistency.ts).
 
 import { DURABILITIES, type Durability, KEY_BYTES_MAX } from "../engines/engine.ts";
 import { ClusterError } from "./errors.ts";
@@ -7,7 +7,7 @@ import type { ReplicationRule } from "./ring/ring.ts";
 import type { PolicyName } from "./versioning/policy.ts";
 import { NODE_BYTES_MAX, NODE_NAME } from "./wire/bytes.ts";
 
-/** How concurrent writes are resolved; `linearizable` orders all writes, so that there are none. */
+/** How concurrent writes are resolved. `linearizable` orders all writes, so none conflict. */
 export type ConflictMode = PolicyName | "linearizable";
 
 const CONFLICT_MODES: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
@@ -19,8 +19,9 @@ export interface KeyspaceSettings {
   readonly replicas: ReplicationRule;
   readonly conflicts?: ConflictMode;
   /**
-   * `sloppy`: the next node stands in for a primary that is down, and counts for the quorum.
-   * `strict`, the default: only primaries count, so that R + W > N guarantees an overlap.
+   * `sloppy`: the next node on the ring substitutes for a primary that is down, and counts towards
+   * the quorum. `strict`, the default: only primaries count, so that R + W > N guarantees an
+   * overlap.
    */
   readonly quorum?: "strict" | "sloppy";
   /** How durable a write is before a replica acknowledges it; default `group`. */
@@ -28,26 +29,29 @@ export interface KeyspaceSettings {
   /** The number of siblings at which a write without a context is refused; default 100. */
   readonly siblingsMax?: number;
   /**
-   * The number of overwritten writes per replica and key whose request is remembered, up to 1000,
-   * some ten bytes each; default 3. So long a retry that made a second event on another replica is
-   * recognized; later it appears as a sibling.
+   * The number of overwritten writes per replica and key whose request ids are kept for
+   * deduplication, at about ten bytes each; at most 1000, default 3. While its id is kept, a write
+   * that a retry repeated on another replica is recognised as a duplicate; afterwards the duplicate
+   * appears as a sibling.
    */
   readonly requestMemory?: number;
-  /** The longest key and value, in bytes, inclusive. */
+  /** The maximum lengths of a key and a value, in bytes, inclusive. */
   readonly keyBytesMax?: number;
   readonly valueBytesMax?: number;
 }
 
 export type Keyspace = Required<KeyspaceSettings>;
 
-/** A request can ask twice as many nodes, with stand-ins and future replicas. */
+/** A request may contact twice this many nodes, counting fallback nodes and pending replicas. */
 const REPLICAS_MAX = 16;
 const SETTINGS: ReadonlySet<string> = new Set([
   ...["name", "replicas", "conflicts", "quorum", "durability", "siblingsMax", "requestMemory"],
   ...["keyBytesMax", "valueBytesMax"],
 ]);
 
-/** The name of a hint is a key after the names of a node and a keyspace. */
+/**
+ * A hint is stored under its key prefixed with a node name and a keyspace name, which must fit too.
+ */
 const KEY_LENGTH_MAX = KEY_BYTES_MAX - 2 * (NODE_BYTES_MAX + 1);
 /** A value with its versions and frame must fit into every engine. */
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
@@ -66,7 +70,7 @@ export function createKeyspace(settings: KeyspaceSettings): Keyspace {
   };
   const { name, conflicts, quorum, durability } = keyspace;
   if (!NODE_NAME.test(name)) {
-    throw wrong(name, 'its name may have letters, digits and "._-", 1 to 64 of them');
+    throw wrong(name, 'the name must be 1 to 64 letters, digits or characters from "._-"');
   }
   oneOf(name, "conflicts", conflicts, CONFLICT_MODES);
   oneOf(name, "quorum", quorum, ["strict", "sloppy"]);
@@ -77,26 +81,35 @@ export function createKeyspace(settings: KeyspaceSettings): Keyspace {
   inRange(name, "valueBytesMax", keyspace.valueBytesMax, 0, VALUE_BYTES_MAX);
   for (const setting of Object.keys(settings)) {
     if (SETTINGS.has(setting)) continue;
-    throw wrong(name, `there is no setting ${JSON.stringify(setting)}: correct its name`);
+    throw wrong(name, `unknown setting ${JSON.stringify(setting)}; check its spelling`);
   }
   let n = 0;
   for (const [dc, replicas] of Object.entries(keyspace.replicas)) {
     inRange(name, `the number of replicas in data centre ${dc}`, replicas, 0, REPLICAS_MAX);
     n += replicas;
   }
-  if (n < 1) throw wrong(name, "it has no replicas: give at least one data centre one");
-  if (n > REPLICAS_MAX) throw wrong(name, `${n} replicas in all: give at most ${REPLICAS_MAX}`);
+  if (n < 1)
+    throw wrong(name, "no replicas are configured; set at least one replica in one data centre");
+  if (n > REPLICAS_MAX)
+    throw wrong(name, `the total number of replicas must be at most ${REPLICAS_MAX}, got ${n}`);
   if (conflicts !== "linearizable") return keyspace;
   if (quorum === "sloppy") {
-    throw wrong(name, "a linearizable keyspace has strict quorums: a stand-in has no vote");
+    throw wrong(
+      name,
+      "a linearizable keyspace requires strict quorums, because fallback nodes cannot vote",
+    );
   }
   if (durability === "memory" || durability === "os") {
-    throw wrong(name, `a vote must outlive a loss of power: durability group, not ${durability}`);
+    throw wrong(
+      name,
+      "a linearizable keyspace requires durability group or sync, so that votes survive a " +
+        `power loss, got ${durability}`,
+    );
   }
   return keyspace;
 }
 
-/** Returns the largest N per data centre, since one ring is placed for all keyspaces. */
+/** Returns the largest N per data centre, since all keyspaces share one ring. */
 export function mostReplicas(keyspaces: readonly Keyspace[]): ReplicationRule {
   const most: Record<string, number> = {};
   for (const { replicas } of keyspaces) {
@@ -107,19 +120,21 @@ export function mostReplicas(keyspaces: readonly Keyspace[]): ReplicationRule {
 
 function oneOf(name: string, what: string, value: string, known: readonly string[]): void {
   if (known.includes(value)) return;
-  throw wrong(name, `${what} is ${JSON.stringify(value)}: give one of ${known.join(", ")}`);
+  throw wrong(name, `${what} must be one of ${known.join(", ")}, got ${JSON.stringify(value)}`);
 }
 
 function inRange(name: string, what: string, value: number, min: number, max: number): void {
   if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw wrong(name, `${what} is ${value}: give an integer from ${min} to ${max}`);
+  throw wrong(name, `${what} is ${value}: use an integer from ${min} to ${max}`);
 }
 
 function wrong(name: string, what: string): ClusterError {
   return new ClusterError("CLUSTER_SETTINGS", `keyspace ${JSON.stringify(name)}: ${what}`);
 }
 
-/** Whether a write replaces only the values that its context has seen. */
+/**
+ * Whether concurrent writes are kept as siblings: a write replaces only the values in its context.
+ */
 export function keepsSiblings({ conflicts }: Pick<Keyspace, "conflicts">): boolean {
   return conflicts === "dvv" || conflicts === "vector-clock";
 }

@@ -1,5 +1,5 @@
-// The state that all requests of a node share: its runtime, the current ring, and the network. Hot:
-// every request reads it, so it has only plain fields.
+// The state that all requests of a node share: its runtime, the current ring, and the network. It
+// is on the hot path of every request, so it has only plain fields.
 
 import type { Liveness } from "./membership/events.ts";
 import type { Ownership } from "./ownership/ownership.ts";
@@ -14,11 +14,11 @@ export interface NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
-  /** Called when another node has sent a request of another epoch. */
+  /** Called when another node has sent a request with a different epoch. */
   readonly onOtherEpoch: (node: NodeId, epoch: number) => void;
-  /** Sends to another node, never to this one. */
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, message: Message) => void;
-  /** Gets work that goes on in the background; an error there stops the node. */
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -32,7 +32,7 @@ export class NodeContext implements NodeContextParts {
   readonly watch: NodeContextParts["watch"];
   /** The epoch of the ring that the node has adopted. */
   epoch = 0;
-  /** This node's data centre, or that of the first node of the ring when this one is on no ring. */
+  /** This node's data centre; if this node is not in the ring, that of the ring's first node. */
   dc = "";
   #dcByNode: ReadonlyMap<NodeId, string> = new Map();
 
@@ -47,7 +47,7 @@ export class NodeContext implements NodeContextParts {
     this.adopt(ownership);
   }
 
-  /** Adopts another ring. */
+  /** Switches to a newer ring. */
   adopt({ epoch, ring, change }: Ownership): void {
     const nodes = [...(change?.ring.nodes ?? []), ...ring.nodes];
     this.#dcByNode = new Map(nodes.map(({ id, dc }) => [id, dc]));
@@ -55,7 +55,7 @@ export class NodeContext implements NodeContextParts {
     this.dc = this.#dcByNode.get(this.runtime.nodeId) ?? ring.nodes[0]!.dc;
   }
 
-  /** Returns the data centres of these nodes, each once. A node that is on no ring has none. */
+  /** Returns the distinct data centres of these nodes, ignoring nodes that are not in the ring. */
   dcsOf(nodes: readonly NodeId[]): readonly string[] {
     let dcs = NO_DCS;
     for (let i = 0; i < nodes.length; i++) {

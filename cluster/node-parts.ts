@@ -22,12 +22,14 @@ import type { NodeId } from "./runtime.ts";
 export interface NodeParts {
   /** The cluster's name, 1 to 64 letters, digits and "._-"; default "ringbench". */
   readonly cluster?: string;
-  /** The founding ring of the cluster; undefined for a node that joins an existing one. */
+  /** The initial ring of a new cluster; undefined for a node that joins an existing cluster. */
   readonly ring?: Ring;
-  /** The nodes to ask when this one knows no ring, or no member of it answers. */
+  /** The nodes to contact if this node has no ring yet, or if no member of its ring responds. */
   readonly seeds?: readonly NodeId[];
   readonly keyspaces: readonly Keyspace[];
-  /** Tells which nodes are up. Default: the nodes find out by themselves (membership/). */
+  /**
+   * Reports which nodes are up. By default the nodes run their own failure detector (membership/).
+   */
   readonly liveness?: Liveness;
   /** Configures failure detection. */
   readonly membership?: Pick<MembershipParts, "profile" | "detector">;
@@ -35,41 +37,43 @@ export interface NodeParts {
   readonly dir: string;
   /** Opens the engine of a keyspace, or of the hints, in its own folder. */
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  /** Gets work that goes on in the background; an error there stops the node. */
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
-  /** The maximum number of open requests of clients, and of open writes of other coordinators. */
+  /** The limit on open client requests, and also on open writes from other coordinators. */
   readonly requestsMax?: number;
-  /** The maximum bytes of keys and values in all open writes; clients get half of it. */
+  /** The limit on the bytes of keys and values in all open writes; clients get half of it. */
   readonly requestBytesMax?: number;
-  /** Returns the future replicas of a vnode. Its writes need as many more answers. */
+  /** Returns the pending (future) replicas of a vnode. Each adds one required ack to its writes. */
   readonly pending?: (vnode: number) => readonly NodeId[];
   /** Limits the hints for each other node, by size and time. */
   readonly hints?: Partial<HintLimits>;
   readonly hintObserver?: HintObserver;
-  /** Undefined if replicas are not compared in the background. */
+  /** Undefined disables anti-entropy, the background comparison of replicas. */
   readonly antiEntropy?: AntiEntropySettings;
-  /** The limit for hints, transfers and comparisons together; default 8 MiB. */
+  /** The combined bandwidth limit for hints, transfers and anti-entropy; default 8 MiB/s. */
   readonly upkeepBytesPerSecond?: number;
-  /** Undefined if operators add and remove nodes by hand. */
+  /** Undefined if operators add and remove nodes manually. */
   readonly autoscale?: AutoscaleParts;
   readonly onEvent?: (event: NodeEvent) => void;
 }
 
 export interface NodeStats {
-  /** Requests since the start, of clients, and of other nodes for keys on this one. */
+  /**
+   * The number of requests since startup: client requests, and replica requests from other nodes.
+   */
   readonly requests: number;
-  /** The size of the keys that belong to this node; 0 if replicas are not compared. */
+  /** The size of the data that this node owns; 0 if anti-entropy is disabled. */
   readonly storedBytes: number;
   readonly openRequests: number;
   readonly shedRequests: number;
   readonly hints: HintAccount;
   /** The number of malformed datagrams. */
   readonly malformed: number;
-  /** The keyspaces that may be incomplete here; other nodes answer their reads. */
+  /** The keyspaces whose data may be incomplete on this node; other nodes serve their reads. */
   readonly lacking: readonly string[];
 }
 
-/** The node has adopted another ownership. */
+/** The node has switched to a new ownership, that is, a new assignment of keys to nodes. */
 interface PlanEvent {
   readonly kind: "plan";
   readonly atMs: number;
@@ -78,8 +82,8 @@ interface PlanEvent {
 }
 
 /**
- * An event that a node reports about itself. Reports draw timelines of them, and judges count them.
- * Each has a kind, and its time by the clock of the node.
+ * An event that a node reports about itself. Reports draw events on timelines, and the simulation's
+ * checkers count them. Each event has a kind, and a time by the node's clock.
  */
 export type NodeEvent =
   | MembershipEvent

@@ -1,19 +1,19 @@
-// A node of the cluster. It consists of parts, one for each responsibility:
+// A node of the cluster. It consists of one component for each responsibility:
 //
-//   requests of clients        replication/coordinator.ts    any node takes any request
+//   client requests            replication/coordinator.ts    any node accepts any request
 //   reads and writes of keys   replication/replica-service.ts, replica.ts
-//   conflicts                  versioning/                   versions under epochs of this replica
-//   one order of writes        consensus/registers.ts        in linearizable keyspaces
-//   who is up                  membership/presence.ts
-//   who owns what              ownership/planning.ts, ring/, replication/topology.ts
-//   copies where they belong   serving.ts: hints, transfers, comparisons
-//   how many nodes there are   ownership/autoscaler.ts
-//   storage                    hosting.ts: an engine for each keyspace; and one for hints
+//   conflict resolution        versioning/                   version vectors and actor epochs
+//   consensus                  consensus/registers.ts        in linearizable keyspaces
+//   failure detection          membership/presence.ts
+//   ownership of keys          ownership/planning.ts, ring/, replication/topology.ts
+//   replica maintenance        serving.ts: hints, transfers, anti-entropy
+//   cluster size               ownership/autoscaler.ts
+//   storage                    hosting.ts: one engine per keyspace, and one for hints
 //
-// serving.ts opens and closes what the node serves with.
+// serving.ts opens and closes the components that serve requests.
 //
 // Invariants:
-//  I1. Nothing is answered before everything is open, nor after `stop`.
+//  I1. No request is served before all components are open, or after `stop`.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -54,13 +54,13 @@ export class ClusterNode {
   readonly #requests: RequestTable;
   readonly #limits: NodeLimits;
   readonly #presence: Presence | undefined;
-  /** Tells which nodes are up, as this node believes. */
+  /** This node's view of which nodes are up. */
   readonly liveness: Liveness;
   readonly #planning: Planning;
   #autoscaler: Autoscaler | undefined;
   readonly #hintLimits: HintLimits;
   readonly #router: MessageRouter;
-  /** Rejects when the others refuse this node as a member, which ends it. */
+  /** Rejects if the other nodes refuse this node as a member, which stops it. */
   readonly #barred = Promise.withResolvers<never>();
   #serving: Serving | undefined;
   #ownership: Ownership | undefined;
@@ -107,9 +107,9 @@ export class ClusterNode {
   }
 
   /**
-   * Opens the stores, and then serves. The members let a new node in before that. Throws
-   * EngineError, and ClusterError: CLUSTER_REFUSED with the reason when they refuse it,
-   * CLUSTER_TIMEOUT when no seed answers, CLUSTER_SETTINGS for a folder of another node.
+   * Opens the stores and starts to serve. A new node is first admitted by the members. Throws
+   * EngineError, or ClusterError: CLUSTER_REFUSED with the reason if the members refuse the node,
+   * CLUSTER_TIMEOUT if no seed responds, CLUSTER_SETTINGS if the folder belongs to another node.
    */
   async start(): Promise<void> {
     const barred = this.#barred.promise;
@@ -120,7 +120,7 @@ export class ClusterNode {
   async #begin(): Promise<void> {
     this.#runtime.network.onDatagram(this.#router.receive.bind(this.#router));
     const beginning = await this.#planning.know();
-    // Nobody sends requests to a node that is on no ring, so it can first wait for the others.
+    // A node that is not in the ring receives no requests, so it can wait for admission first.
     if (beginning === "joining") await this.#presence?.join();
     this.#autoscaler = this.#newAutoscaler();
     const serving = this.#newServing();
@@ -133,8 +133,8 @@ export class ClusterNode {
   }
 
   /**
-   * Lets open requests end, while the others learn that the node leaves, and then closes all
-   * stores. Rejects with the first error, when all are closed.
+   * Announces that the node is leaving, waits for open requests to finish, and then closes all
+   * stores. If closing fails, rejects with the first error after all stores are closed.
    */
   async stop(): Promise<void> {
     if (!this.#runtime.probes.isPlanted("stop-undrained")) await this.#drain();
@@ -151,80 +151,83 @@ export class ClusterNode {
     }
   }
 
-  /** Refuses new clients, and waits until the others know and the open requests have ended. */
+  /**
+   * Refuses new client requests, announces the departure, and waits for open requests to finish.
+   */
   async #drain(): Promise<void> {
     this.#router.refuseClients();
     await this.#presence?.leave();
     await this.#requests.settled(DRAIN_MAX_MS);
   }
 
-  /** Takes a request from within this process. `done` is called once, perhaps before this ends. */
+  /** Handles a request from within this process. `done` is called once, possibly synchronously. */
   ask(message: ClientMessage, done: (answer: ClientAnswer) => void): void {
     this.#router.ask(message, done);
   }
 
-  /** Compares the stores with those of all other nodes soon, instead of in their turn. */
+  /** Starts anti-entropy with all other nodes soon, ahead of the regular schedule. */
   repair(): void {
     for (const { id } of this.ownership.ring.nodes) this.#serving?.hosting.repairs?.hurry(id);
   }
 
-  /** The epoch of the ring that the node knows. It is 0 only before the node has started. */
+  /** The epoch of the node's current ring. It is 0 only before the node has started. */
   get epoch(): number {
     return this.#ownership?.epoch ?? 0;
   }
 
-  /** Which node owns which keys, as this node knows it. */
+  /** This node's view of which node owns which keys. */
   get ownership(): Ownership {
-    assert(this.#ownership !== undefined, "a node that has started knows the ring");
+    assert(this.#ownership !== undefined, "the node has no ring before it has started");
     return this.#ownership;
   }
 
   /**
-   * Begins a change of the ring, planned from the newest one. Resolves when it is decided.
-   * @throws ClusterError CLUSTER_CHANGE while another is under way, or when keys could not move;
-   *   CLUSTER_TIMEOUT
+   * Begins a ring change, planned from the newest ring. Resolves once consensus has decided it.
+   * @throws ClusterError CLUSTER_CHANGE if another change is in progress, or if keys cannot be
+   *         moved; CLUSTER_TIMEOUT
    */
   beginChange(make: (ownership: Ownership) => RingChange): Promise<Ownership> {
     return this.#planning.begin(make);
   }
 
   /**
-   * Lets nodes join or leave, replaces them, or changes their shares. Resolves when the change is
-   * decided; `changeStatus` tells how far it is. A dry run decides nothing, and is planned from the
-   * ring that this node knows.
-   * @throws ClusterError CLUSTER_CHANGE for what cannot be, while another change is under way, and
-   *   when copies would be lost; CLUSTER_TIMEOUT: it may be decided or not
+   * Adds, removes or replaces nodes, or changes their shares of the ring. Resolves once consensus
+   * has decided the change; `changeStatus` reports its progress. A dry run decides nothing, and is
+   * planned from this node's current ring.
+   * @throws ClusterError CLUSTER_CHANGE if the request is invalid, another change is in progress,
+   *         or replicas would be lost; CLUSTER_TIMEOUT, in which case the change may or may not be
+   *         decided
    */
   async changeRing(request: ChangeRequest, { dryRun = false } = {}): Promise<ChangePreview> {
     const { changes } = this.#planning;
     return dryRun ? changes.preview(request) : changes.begin(request);
   }
 
-  /** Asks all members how far the change is. This takes a second when one of them is silent. */
+  /** Queries all members for the change's progress. Takes a second if a member does not respond. */
   changeStatus(): Promise<ChangeStatus> {
     return this.#planning.changes.status();
   }
 
   /**
-   * Says that these members are dead for good, so that the change no longer waits for them. This is
-   * for the last step of a change, which cannot be abandoned. They stay on the ring until another
-   * change removes them.
-   * @throws ClusterError CLUSTER_CHANGE when they answer, and when acknowledged writes go with
-   *   them, unless forced; CLUSTER_TIMEOUT
+   * Declares these members permanently dead, so that the change no longer waits for them. This is
+   * meant for the last step of a change, which cannot be abandoned. The members stay in the ring
+   * until another change removes them.
+   * @throws ClusterError CLUSTER_CHANGE if they still respond, or if acknowledged writes would be
+   *         lost with them, unless forced; CLUSTER_TIMEOUT
    */
   declareGone(nodes: readonly NodeId[], { force = false } = {}): Promise<void> {
     return this.#planning.changes.declareGone(nodes, force);
   }
 
-  /** Gives up the change that is under way. @throws ClusterError CLUSTER_CHANGE, CLUSTER_TIMEOUT */
+  /** Abandons the change in progress. @throws ClusterError CLUSTER_CHANGE, CLUSTER_TIMEOUT */
   abandonChange(): Promise<Ownership> {
     return this.#planning.abandon();
   }
 
   /**
-   * Adopts this ownership, unless it is older than the known one. Open requests end in
-   * CLUSTER_EPOCH, since all replicas of a quorum must know the same ring. Their writes may have
-   * been done all the same.
+   * Adopts this ownership, unless it is older than the current one. Open requests fail with
+   * CLUSTER_EPOCH, since all replicas of a quorum must use the same ring. Their writes may still
+   * have taken effect.
    */
   learn(ownership: Ownership): void {
     this.#planning.learn(ownership);
@@ -242,7 +245,7 @@ export class ClusterNode {
     };
   }
 
-  /** The versions that this node holds of a key; undefined for none. Judges of tests ask for it. */
+  /** Returns this node's versions of a key, or undefined if it has none. Used by test checkers. */
   async held(keyspace: string, key: Uint8Array, isDurable = false) {
     // There is no replica while its store is being replaced.
     const replica = this.#serving?.hosting.localKeyspaces.get(keyspace)?.replica;
@@ -264,7 +267,7 @@ export class ClusterNode {
     this.#parts.onEvent?.(event);
   }
 
-  /** Ends the node, which the others refuse: it takes no more messages. */
+  /** Stops the node after the other nodes have refused it. It receives no more messages. */
   #bar(error: ClusterError): void {
     this.#runtime.network.onDatagram(() => {});
     this.#barred.reject(error);
@@ -324,7 +327,7 @@ export class ClusterNode {
   }
 
   #send(to: NodeId, message: Message): void {
-    assert(to !== this.#runtime.nodeId, "a node does not send to itself");
+    assert(to !== this.#runtime.nodeId, "a node must not send a message to itself");
     this.#runtime.network.send(to, encodeMessage(message));
   }
 }
@@ -335,24 +338,25 @@ interface MessageRouterParts {
   readonly probes: NodeProbes;
   readonly requests: RequestTable;
   readonly planning: Planning;
-  /** Undefined where something else tells which nodes are up. */
+  /** Undefined if liveness is supplied by the caller instead of by membership. */
   readonly presence: Presence | undefined;
   readonly send: (to: NodeId, message: Message) => void;
 }
 
-/** The parts that take messages once everything is open. */
+/** The components that receive messages once the node is open. */
 interface Opened extends Receivers {
-  /** Undefined where people add and remove nodes. */
+  /** Undefined if operators add and remove nodes manually. */
   readonly autoscaler: Autoscaler | undefined;
 }
 
 /**
- * Takes the datagrams that come to a node and hands each message to the part that it is for.
- * Requests from within the process go the same way (`ask`).
+ * Receives the node's datagrams and dispatches each message to the component that handles it.
+ * Requests from within the process take the same path (`ask`).
  *
- *  I1. Bytes that are no message change nothing.
- *  I2. Until everything is open, the node takes messages about the ring and about members only. It
- *      tells clients that it is starting, so that they ask another node at once.
+ * Invariants:
+ *  I1. A malformed datagram changes nothing.
+ *  I2. Until all components are open, only ring and membership messages are handled. Clients get an
+ *      error that the node is starting, so that they can try another node at once.
  */
 class MessageRouter {
   readonly #parts: MessageRouterParts;
@@ -368,7 +372,7 @@ class MessageRouter {
     this.#opened = opened;
   }
 
-  /** Refuses all clients from now on, since the node stops. */
+  /** Refuses all client requests from now on, because the node is stopping. */
   refuseClients(): void {
     this.#opened?.coordinator.close();
   }
@@ -378,12 +382,14 @@ class MessageRouter {
     return this.#malformed;
   }
 
-  /** The number of requests of clients, and of other nodes for keys on this one. */
+  /** The number of client requests, and of replica requests from other nodes. */
   get taken(): number {
     return this.#taken;
   }
 
-  /** Takes a request from within this process. `done` gets the answer that a client would get. */
+  /**
+   * Handles a request from within this process. `done` gets the same response as a client would.
+   */
   ask(message: ClientMessage, done: (answer: ClientAnswer) => void): void {
     const opened = this.#opened;
     if (opened === undefined) {
@@ -402,18 +408,18 @@ class MessageRouter {
       else this.#sort(from, message, opened, waitedMs);
     } catch (error) {
       const isMessage = error instanceof ClusterError && error.code === "CLUSTER_MESSAGE";
-      // Malformed versions come in answers only. The request that asked for them ends by its
-      // deadline.
+      // Malformed versions occur only in responses. The request that is waiting for them times out.
       const isState = error instanceof VersioningError && error.code === "VERSION_STATE";
       if (!isMessage && !isState) throw error;
-      // I1: nobody is told, since nothing in such bytes can be trusted, not even the sender.
+      // I1: no error is sent back, since nothing in a malformed datagram can be trusted, not even
+      // the sender.
       this.#malformed++;
       this.#parts.probes.mark("a datagram was no message");
     }
   }
 
   #sort(from: NodeId, message: Message, opened: Opened, waitedMs?: number): void {
-    // Hot: only the fields are read that this kind of message needs.
+    // Hot path: each case reads only the fields that its kind of message needs.
     switch (message.kind) {
       case Kind.get:
       case Kind.put:
@@ -464,12 +470,12 @@ class MessageRouter {
         return;
       case Kind.answer:
       case Kind.manyAnswer:
-        // A node is no client, and ignores answers for one.
+        // These responses are meant for clients, so a node ignores them.
         return;
     }
   }
 
-  /** I2. */
+  /** Dispatches a message that arrives before all components are open (I2). */
   #sortEarly(from: NodeId, message: Message): void {
     const { planning, presence, probes } = this.#parts;
     switch (message.kind) {
@@ -491,9 +497,10 @@ class MessageRouter {
 }
 
 /**
- * The timers of one node. They end with the node, while its process may go on.
+ * The timers of one node. They stop with the node, even if its process continues.
  *
- *  I1. After `stop` no callback is called, and no timer is left.
+ * Invariants:
+ *  I1. After `stop`, no callback is called and no timer remains.
  */
 class OwnTimers implements NodeTimers {
   readonly #timers: NodeTimers;

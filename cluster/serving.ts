@@ -1,8 +1,8 @@
-// The components with which a node serves: its stores and hints, the requests on them, and the
-// background work that keeps every copy where it belongs.
+// The components that a node needs to serve requests: its stores and hints, the request handlers,
+// and the background maintenance that keeps every copy of a key on the right nodes.
 //
 // Invariants:
-//  I1. Every component learns of every ring that the node adopts.
+//  I1. Every component is notified of every ring that the node adopts.
 
 import path from "node:path";
 import type { MaybePromise } from "../engines/engine.ts";
@@ -35,7 +35,7 @@ interface ServingParts extends Shared {
   readonly onEvent: (event: NodeEvent) => void;
 }
 
-/** The components that take messages once the stores are open. */
+/** The components that handle messages once the stores are open. */
 export interface Receivers {
   readonly coordinator: Coordinator;
   readonly replicas: ReplicaService;
@@ -103,7 +103,10 @@ export class Serving {
     this.#running!.upkeep.start(this.#ownership);
   }
 
-  /** Adopts another ring. Open requests end, since a quorum must have one epoch. */
+  /**
+   * Switches to a new ring. Ends all open requests, because the responses of a quorum must come
+   * from one epoch.
+   */
   adopt(ownership: Ownership): void {
     this.#ownership = ownership;
     this.#running?.self.adopt(ownership);
@@ -113,12 +116,18 @@ export class Serving {
     this.#running?.upkeep.adopt(ownership);
   }
 
-  /** Returns what this node must finish before the change may go on; undefined for nothing. */
+  /**
+   * Returns the work that this node must finish before the ring change can continue, or undefined
+   * if there is none. The text is sent to other nodes and is part of simulation digests.
+   */
   whyBusy(ownership: Ownership): string | undefined {
     return this.#running === undefined ? "it starts" : this.#running.upkeep.whyBusy(ownership);
   }
 
-  /** Sets aside its data, which belong to an earlier time on the ring. True at once without any. */
+  /**
+   * Discards the data left from this node's earlier membership of the ring. Returns true
+   * synchronously if there is no such data.
+   */
   letGo(): MaybePromise<true> {
     return this.hosting.letGo();
   }
@@ -142,11 +151,11 @@ export class Serving {
 }
 
 /**
- * The background work of a node, which keeps every copy where it belongs:
+ * The background maintenance of a node, which keeps every copy of a key on the right nodes:
  *
- *   replication/hand-back.ts  returns hinted writes to their replicas
- *   repair/handoff.ts         fetches keys that the node will own, and removes others
- *   consensus/sweep.ts        hands registers to their next voters, and then drops them
+ *   replication/hand-back.ts  delivers hinted writes to their replicas
+ *   repair/handoff.ts         fetches keys that the node will own, and removes keys it gave up
+ *   consensus/sweep.ts        transfers registers to their next voters, and then drops them
  *   repair/reaper.ts          removes tombstones on all nodes
  *   repair/anti-entropy.ts    compares replicas and repairs them (opened by hosting.ts)
  */
@@ -177,7 +186,7 @@ class Upkeep {
       localKeyspaces,
       budget,
       onEvent: (event) => {
-        // Anti-entropy repairs what hints could not deliver.
+        // Anti-entropy repairs the writes whose hints expired or were refused.
         if (event.expired + event.refused > 0) hurry(event.node);
         onEvent(event);
       },
@@ -199,7 +208,7 @@ class Upkeep {
     });
   }
 
-  /** Starts the work when all keyspaces are served. */
+  /** Starts maintenance. Call it once all keyspaces are being served. */
   start(ownership: Ownership): void {
     this.#handBack.start();
     this.#transfers.adopt(ownership);
@@ -207,14 +216,17 @@ class Upkeep {
     this.#reaper?.adopt(ownership);
   }
 
-  /** Adopts another ring. */
+  /** Switches to a new ring. */
   adopt(ownership: Ownership): void {
     this.#transfers.adopt(ownership);
     this.#givingBack?.adopt(ownership);
     this.#reaper?.adopt(ownership);
   }
 
-  /** Returns what this node must finish before the change may go on; undefined for nothing. */
+  /**
+   * Returns the work that this node must finish before the ring change can continue, or undefined
+   * if there is none. The text is sent to other nodes and is part of simulation digests.
+   */
   whyBusy(ownership: Ownership): string | undefined {
     const fixed = this.#hosting.whyFixed();
     if (fixed !== undefined) return fixed;

@@ -1,12 +1,12 @@
 // Restores the vote records that this node lost with an earlier disk.
 //
 // Steps for a key:
-//  1. The others are peeked for ballots and state.
-//  2. The recovery waits for enough answers with this node's roll, from voters allowed to vote on
-//     the key: every quorum that the lost disk was in must contain one of them
-//     (Electorate.outlasts).
-//  3. The highest promise and the newest state of all of them become the record.
-// standing.ts proves that this is enough.
+//  1. The node sends a peek (a read-only request for ballots and state) to the other voters.
+//  2. It waits for enough responses from eligible voters whose roll (the hash of the voters' disk
+//     ids) equals its own: every quorum that included the lost disk must contain one of these
+//     voters (Electorate.outlasts).
+//  3. The highest promise and the newest state among the responses become the record.
+// voter-eligibility.ts proves that this is sufficient.
 
 import type { Engine, ScanOptions } from "../../engines/engine.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -19,7 +19,7 @@ import type { VoteMessageOf } from "./vote-messages.ts";
 
 /** Limit of concurrent recoveries; further keys are recovered when they are requested again. */
 const RECOVERIES_MAX = 256;
-/** A recovery gives up after asking the other voters this often. */
+/** A recovery gives up after this many rounds of requests to the other voters. */
 const ROUNDS_MAX = 30;
 
 interface RecoveriesParts {
@@ -30,7 +30,7 @@ interface RecoveriesParts {
 
 export class Recoveries {
   readonly #parts: RecoveriesParts;
-  /** Keys are texts (`keyText`). */
+  /** The recoveries in progress, indexed by the string form of their key (`keyText`). */
   readonly #open = new Map<string, Recovery>();
 
   constructor(parts: RecoveriesParts) {
@@ -41,7 +41,7 @@ export class Recoveries {
     for (const recovery of [...this.#open.values()]) recovery.end();
   }
 
-  /** Does nothing when the key is being recovered already. */
+  /** Starts to recover a key, unless its recovery is already in progress. */
   begin(text: string, key: Uint8Array): void {
     if (this.#open.has(text) || this.#open.size >= RECOVERIES_MAX) return;
     const { context } = this.#parts.polls;
@@ -102,24 +102,25 @@ class Recovery implements PollListener {
   }
 }
 
-// Refills a disk that replaced a lost one, so that the cluster can survive the next loss. Keys that
-// are requested meanwhile are recovered first (acceptor.ts).
+// The recovery walk refills a replacement disk in the background, so that the cluster can survive
+// the next disk loss. Keys that are requested in the meantime are recovered first (acceptor.ts).
 //
 // Steps:
-//  1. The disk introduces itself to all peers, the nodes that vote on some key with it under the
-//     current plan. If no peer knew an earlier disk, nothing was lost.
-//  2. Each peer in turn lists, page by page, the keys that it voted on together with this node.
-//  3. Missing keys of a page are recovered durably before the next page is requested.
-//  4. A peer that was whole from the first page to the last is recorded as done, durably. A key
-//     that enough such peers would have listed, and that is missing here, was never voted on here.
+//  1. The disk registers with all peers, that is, the nodes that share a key with this node under
+//     the current plan. If no peer recorded an earlier disk, nothing was lost.
+//  2. One peer after another lists, page by page, the keys that it shares with this node.
+//  3. The missing keys of a page are recovered durably before the next page is requested.
+//  4. A peer whose own records were complete from the first page to the last is durably marked as
+//     walked. Once enough peers are marked, a key without a local record is known never to have had
+//     a vote from this node.
 //
-// Without lists of voters there is no such walk: keys are recovered only on request, and no disk
-// ever counts as whole.
+// The walk needs the voter lists (`lists` in registers.ts). Without them, keys are recovered only
+// on demand, and a disk never counts as complete.
 
 const STEP_MS = 100;
-/** The pause after a walk over all peers; a new plan may add some. */
+/** The pause after a pass over all peers. Passes repeat, because a new plan may add peers. */
 const REST_MS = 2000;
-/** After so many unanswered requests for a page, the next peer is tried. */
+/** After this many unanswered requests for a page, the walk moves on to the next peer. */
 const ASKS_MAX = 30;
 const NUMBER_BOUND = 2 ** 40;
 
@@ -134,15 +135,16 @@ interface WalkParts {
   readonly watch: (work: Promise<unknown>) => void;
 }
 
-/** The progress with one peer. */
+/** The progress of the walk over one peer's keys. */
 interface Stage {
   readonly peer: NodeId;
   /** Identifies the page; repeated requests use the same number. */
   number: number;
   asks: number;
   after: Uint8Array | undefined;
-  /** Keys of the current page that this disk lacks. */
+  /** Keys of the current page that are missing from this disk. */
   missing: Uint8Array[];
+  /** The peer reported complete records with every page so far. */
   wasWhole: boolean;
   /** The page was requested and has not arrived yet. */
   isWaiting: boolean;
@@ -152,7 +154,7 @@ interface Stage {
 export class Walk {
   readonly #parts: WalkParts;
   #stage: Stage | undefined;
-  /** Peers that were done, or not whole, since the last rest. */
+  /** Peers already visited in the current pass, whether or not the visit was successful. */
   readonly #seen = new Set<NodeId>();
   #lastNumber: number;
   #cancelTimer: (() => void) | undefined;
@@ -203,7 +205,7 @@ export class Walk {
       return peer?.knowsUs === true && !peer.isWalked;
     });
     const peer = open.find((node) => !this.#seen.has(node));
-    // All peers were visited: after a rest the walk continues with those that were not whole.
+    // All peers have been visited. After a pause, the next pass retries the unfinished peers.
     if (peer === undefined) {
       this.#seen.clear();
       return;
@@ -236,14 +238,15 @@ export class Walk {
     if (!stage.isLooking) this.#parts.watch(this.#recoverMissing(stage));
   }
 
-  /** Missing keys are tried again at the next step; without any, the next page follows. */
+  /** Recovers the page's missing keys, or moves on if none is missing. Each step calls it again. */
   async #recoverMissing(stage: Stage): Promise<void> {
     const { acceptor, electorates, recover, file, runtime } = this.#parts;
     stage.isLooking = true;
     const missing: Uint8Array[] = [];
     for (const key of stage.missing) {
       const text = keyText(key);
-      // Keys on which this node has no vote are handed over when a later plan gives it one.
+      // Skip keys on which this node has no vote. If a later plan makes it a voter, the handover
+      // transfers them.
       if (electorates.of(key).indexOf(runtime.nodeId) < 0) continue;
       if (await acceptor.keeps(text, key)) continue;
       missing.push(key);
@@ -267,8 +270,8 @@ export class Walk {
   }
 }
 
-// Lists the keys with vote records on this node, page by page, in the order of the engine. A node
-// with a new disk asks for those that it voted on together with this one.
+// Lists the keys that have vote records on this node, page by page, in the engine's key order. A
+// node with a replacement disk requests the keys that it shares with this node.
 
 /** The number of records read per page; it also keeps the message within its limit of keys. */
 const PAGE_RECORDS = 128;
@@ -279,7 +282,7 @@ export interface KeyPage {
   readonly next: Uint8Array | undefined;
 }
 
-/** The first page after `after`, or the very first. Throws EngineError. */
+/** Reads the page of keys after `after`, or the first page if undefined. Throws EngineError. */
 export async function keysAfter(engine: Engine, after: Uint8Array | undefined): Promise<KeyPage> {
   const options: ScanOptions = { keysOnly: true, limit: PAGE_RECORDS };
   const cursor = engine.scan(after === undefined ? options : { ...options, gt: after });
@@ -294,7 +297,7 @@ export async function keysAfter(engine: Engine, after: Uint8Array | undefined): 
 interface KeyListParts {
   readonly engine: Engine;
   readonly electorateOf: (key: Uint8Array) => Electorate;
-  /** Whether no vote record of an earlier disk is missing on this one. */
+  /** Whether this disk has recovered every vote record of the node's earlier disks. */
   readonly isWhole: () => boolean;
 }
 
@@ -305,13 +308,13 @@ export class KeyList {
     this.#parts = parts;
   }
 
-  /** A page of the keys on which `from` votes too, after `after`. Throws EngineError. */
+  /** Returns the next page of keys that node `from` also votes on. Throws EngineError. */
   async page(
     from: NodeId,
     { number, after }: VoteMessageOf<"list">,
   ): Promise<VoteMessageOf<"listed">> {
     const { engine, electorateOf } = this.#parts;
-    // Checked before the records are read: the page lacks whatever was lost before.
+    // Check before reading: if recovery finished during the read, the page could be missing keys.
     const isWhole = this.#parts.isWhole();
     const page = await keysAfter(engine, after);
     const keys = page.keys.filter((key) => electorateOf(key).indexOf(from) >= 0);

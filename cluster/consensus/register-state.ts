@@ -1,24 +1,25 @@
-// The state of a register: its value, and the outcomes of requests that may be retried. CASPaxos
-// replaces it as a whole, so a retry through another coordinator finds the outcome of the first
-// try. A refused compare-and-set has an outcome too: otherwise a delayed first try could still swap
-// after its retry has reported a refusal.
+// The state of a register: its value, and the outcomes of requests that may still be retried.
+// CASPaxos replaces the entire state at once, so a retry through another coordinator finds the
+// outcome of the first attempt. A refused compare-and-set has an outcome too: otherwise a delayed
+// first attempt could still swap after its retry has reported a refusal.
 //
-// Each request carries the lowest number that its client still has open; lower ones are never
-// retried. So the state has one entry per client, with few outcomes, and no clock (after Lee, Park,
-// Kejriwal, Matsushita and Ousterhout, "Implementing Linearizability at Large Scale and Low
-// Latency", SOSP 2015).
+// Each request carries the lowest request number that its client still has open; lower numbers are
+// never retried. So the state needs one entry per client, with few outcomes, and no clock (after
+// Lee, Park, Kejriwal, Matsushita and Ousterhout, "Implementing Linearizability at Large Scale and
+// Low Latency", SOSP 2015).
 //
-//   state   := value count forgotten client*
-//   value   := 0 absent, else length + 1 and the bytes
-//   client  := its number, openFrom, count, outcome*     the latest decided client comes first
-//   outcome := 2 * (request number - openFrom, or - the number of the outcome before it),
-//              plus 1 when the request was refused
+//   state   := value count evictions client*
+//   value   := 0 if absent, else length + 1 and the bytes
+//   client  := id openFrom count outcome*        the most recently decided client comes first
+//   outcome := 2 * delta, plus 1 if the request was refused
+//   delta   := the request number minus that of the previous outcome (or minus openFrom)
 //
-// For example `03 68 69 01 00 07 0b 02 01 02` in hexadecimal: the value "hi", written by request 12
-// of client 7, whose request 11 was refused. It may still retry both, and no client was forgotten.
+// For example, hexadecimal `03 68 69 01 00 07 0b 02 01 02` is the value "hi", written by request 12
+// of client 7, whose request 11 was refused. The client may still retry both, and no client has
+// been evicted.
 //
-// The state keeps the 256 clients decided last, and the 1024 newest outcomes of each. It counts the
-// clients that it has forgotten, so that request.ts can refuse retries that it cannot judge.
+// The state keeps the 256 most recently decided clients, and the 1024 newest outcomes of each. It
+// counts evictions, so that request.ts can reject a retry whose outcome may have been evicted.
 //
 // Downside: a key that very many clients have written keeps about 3 kB of such entries forever.
 
@@ -45,17 +46,17 @@ interface KnownClient {
   readonly outcomes: readonly Outcome[];
 }
 
-/** A decided request. */
+/** Identifies a request whose outcome is being recorded. */
 export interface Decided {
   readonly id: RequestId;
-  /** The lowest number of a request that its client had open when it sent this one. */
+  /** The client's lowest open request number at the time it sent this request. */
   readonly openFrom: number;
 }
 
-/** Immutable. */
+/** An immutable register state. Recording an outcome returns a new state. */
 export class RegisterState {
   readonly value: Uint8Array | undefined;
-  /** The number of times that a client was forgotten. */
+  /** The number of times that a client's entry was evicted to stay within the limit. */
   readonly forgotten: number;
   /** Clients in the order of their last decided request, newest first. */
   readonly #clients: readonly KnownClient[];
@@ -67,8 +68,8 @@ export class RegisterState {
   }
 
   /**
-   * The outcome of the request; `over` when its client no longer has it open. Undefined when it was
-   * not decided, or the client was forgotten.
+   * Returns the request's outcome, or "over" if its client has already closed the request. Returns
+   * undefined if the request has not been decided, or if the client's entry was evicted.
    */
   outcomeOf({ client, number }: RequestId): "written" | "refused" | "over" | undefined {
     const known = this.#clientOf(client);
@@ -83,12 +84,12 @@ export class RegisterState {
     return this.#clientOf(client) !== undefined;
   }
 
-  /** The state after the request wrote `value`; undefined removes. */
+  /** Returns the state after the request wrote `value`; undefined deletes the value. */
   written(value: Uint8Array | undefined, by: Decided, clientsMax = CLIENTS_MAX): RegisterState {
     return this.#after(value, by, false, clientsMax);
   }
 
-  /** The state after a compare-and-set found another value than expected. */
+  /** Returns the state after a compare-and-set whose expected value did not match. */
   refused(by: Decided, clientsMax = CLIENTS_MAX): RegisterState {
     return this.#after(this.value, by, true, clientsMax);
   }
@@ -105,7 +106,10 @@ export class RegisterState {
   ): RegisterState {
     const known = this.#clientOf(client);
     let from = Math.max(openFrom, known?.openFrom ?? 0);
-    assert(from <= number, "a request that is decided is open");
+    assert(
+      from <= number,
+      "a decided request must not be below its client's lowest open request number",
+    );
     const isKept = (it: Outcome): boolean => it.number >= from && it.number !== number;
     const kept = known?.outcomes.filter(isKept) ?? [];
     const outcomes = [...kept, { number, isRefused }].sort((a, b) => a.number - b.number);
@@ -141,20 +145,20 @@ export class RegisterState {
     return writer.take();
   }
 
-  /** The value is a view into `bytes`. Throws for bytes that `encode` never writes. */
+  /** Decodes a state, whose value is a view into `bytes`. Throws if `bytes` is malformed. */
   static decode(bytes: Uint8Array, error: ErrorMaker = messageError): RegisterState {
     const clients: KnownClient[] = [];
     const { value, forgotten } = readState(bytes, error, clients);
     return new RegisterState(value, clients, forgotten);
   }
 
-  /** Throws as `decode` does. */
+  /** Validates `bytes` without building a state. Throws the same errors as `decode`. */
   static check(bytes: Uint8Array, error: ErrorMaker): void {
     readState(bytes, error, undefined);
   }
 }
 
-/** Appends the clients to `clients`, if given. */
+/** Parses an encoded state, and appends its clients to `clients` if that is given. */
 function readState(
   bytes: Uint8Array,
   error: ErrorMaker,
@@ -165,19 +169,20 @@ function readState(
   const start = reader.skip(Math.max(0, length - 1));
   const value = length === 0 ? undefined : bytes.subarray(start, reader.at);
   const count = reader.number();
-  if (count > CLIENTS_MAX) reader.fail("more clients than are known");
+  if (count > CLIENTS_MAX) reader.fail("the state has more clients than the limit");
   const forgotten = reader.number();
-  if (forgotten > 0 && count === 0) reader.fail("the last client was forgotten");
+  if (forgotten > 0 && count === 0)
+    reader.fail("the state counts evicted clients but has no client");
   const known = new Set<number>();
   for (let i = 0; i < count; i++) {
     const client = reader.number();
-    if (known.has(client)) reader.fail("a client that is twice in the list");
+    if (known.has(client)) reader.fail("duplicate client");
     known.add(client);
     const openFrom = reader.number();
     const outcomes = readOutcomes(reader, openFrom, clients !== undefined);
     clients?.push({ client, openFrom, outcomes });
   }
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("trailing bytes after the state");
   return { value, forgotten };
 }
 
@@ -185,14 +190,14 @@ const NONE: readonly Outcome[] = [];
 
 function readOutcomes(reader: ByteReader, openFrom: number, isWanted: boolean): readonly Outcome[] {
   const count = reader.number();
-  if (count > OUTCOMES_MAX) reader.fail("more requests than are remembered");
+  if (count > OUTCOMES_MAX) reader.fail("a client has more outcomes than the limit");
   const outcomes: Outcome[] = [];
   let number = openFrom;
   for (let i = 0; i < count; i++) {
     const mark = reader.number();
-    if (i > 0 && mark < 2) reader.fail("a request that is twice in the list");
+    if (i > 0 && mark < 2) reader.fail("duplicate request number");
     number += Math.floor(mark / 2);
-    if (number > Number.MAX_SAFE_INTEGER) reader.fail("a request beyond all numbers");
+    if (number > Number.MAX_SAFE_INTEGER) reader.fail("request number exceeds 2^53 - 1");
     if (isWanted) outcomes.push({ number, isRefused: mark % 2 === 1 });
   }
   return isWanted ? outcomes : NONE;

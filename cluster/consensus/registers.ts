@@ -1,19 +1,21 @@
-// The registers of one linearizable keyspace on one node. Each key is a register of CASPaxos. The
-// node votes on its keys, and coordinates the requests that it receives.
+// The registers of one linearizable keyspace on one node. Each key is a CASPaxos register. The node
+// votes on its keys, and coordinates the requests that it receives.
 //
-// The way of a request:
-//   request.ts     the request, and whether an earlier try of it was done
-//   proposal.ts    its turn at the key, and the rounds in which it is decided
-//   poll.ts        one question to all voters
-//   acceptor.ts    the vote of each disk, and its records in the engine
+// The path of a request:
+//   request.ts            the request, and deduplication of its retries
+//   proposal.ts           the queue of each key, and the rounds that decide a request
+//   poll.ts               one message to all voters, and their responses
+//   acceptor.ts           this node's votes, and their records in the engine
 // Which votes count:
-//   electorate.ts  who votes on a key, and how many are enough
-//   standing.ts    whether a disk may vote, since a lost disk takes its votes with it
-//   recovery.ts    how a new disk gets the records of a lost one back
-//   sweep.ts       how keys are handed over when their voters change
+//   electorate.ts         the voters of a key, and their quorums
+//   voter-eligibility.ts  whether a disk may vote, given that votes are lost with a disk
+//   recovery.ts           how a replacement disk recovers the records of the lost disk
+//   sweep.ts              how keys are handed over when their voters change
 //
-// While the plan changes, a decision needs both majorities. Every key must be read once under both
-// before the next voters decide alone; then the former voters delete their records (sweep.ts).
+// The plan is the assignment of keys to nodes (ownership/ownership.ts). While it changes, a
+// decision needs a majority of both the current and the next voters. Every key must be read once
+// under both majorities before the next voters decide alone. The former voters then delete their
+// records (sweep.ts).
 
 import assert from "node:assert";
 import type { Engine } from "../../engines/engine.ts";
@@ -46,31 +48,37 @@ import {
 
 export interface RegistersParts {
   readonly runtime: Runtime;
-  /** Its conflicts are "linearizable". */
+  /** A keyspace whose conflict mode is "linearizable". */
   readonly keyspace: Keyspace;
   /**
-   * The voters of a key. Returns the same object until something changes. While the plan changes, a
-   * majority of both groups is needed. All nodes return the same for an epoch.
+   * Returns the voters of a key, as the same object until they change. While the plan changes, a
+   * majority of both groups is needed. For a given epoch, the result is the same on all nodes.
    */
   readonly votersOf: (key: Uint8Array) => VoterLists;
   /**
-   * All lists that `votersOf` may return; the same array until something changes. With it, a
-   * replaced disk is refilled in the background, otherwise key by key on request.
+   * Returns every list that `votersOf` may return, as the same array until the plan changes. If it
+   * is given, a replacement disk is refilled in the background; otherwise keys are recovered on
+   * demand.
    */
   readonly lists?: () => readonly VoterLists[];
-  /** Used for nothing else; its durability is `group` or `sync`. */
+  /** An engine dedicated to the vote records. Its durability must be `group` or `sync`. */
   readonly engine: Engine;
-  /** The folder of a small file. It must be on the engine's disk, and be lost with it. */
+  /**
+   * The folder of the voter file. It must be on the engine's disk, so that both are lost together.
+   */
   readonly dir: string;
-  /** Sends to another node, never to this one. */
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, payload: Uint8Array) => void;
-  /** Gets background work; an error in it stops the node. */
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
-  /** Limits the handover's traffic: undefined when the bytes may be sent now, else a promise. */
+  /**
+   * Throttles the handover. Returns undefined if the bytes may be sent now, else a promise to
+   * await.
+   */
   readonly pace?: (bytes: number) => Promise<void> | undefined;
 }
 
-/** Exists between `start` and `stop`. */
+/** The components that exist between `start` and `stop`. */
 interface Running {
   readonly acceptor: Acceptor;
   readonly standing: Standing;
@@ -90,8 +98,8 @@ export class Registers {
 
   constructor(parts: RegistersParts) {
     const { runtime, keyspace, engine, votersOf, lists, send } = parts;
-    assert(keyspace.conflicts === "linearizable", "other keyspaces have replicas, not voters");
-    assert(["group", "sync"].includes(engine.durability), "a vote outlives a loss of power");
+    assert(keyspace.conflicts === "linearizable", "registers require a linearizable keyspace");
+    assert(["group", "sync"].includes(engine.durability), "votes require durability group or sync");
     this.#parts = parts;
     const n = Object.values(keyspace.replicas).reduce((sum, replicas) => sum + replicas, 0);
     this.#votersMin = Math.floor(n / 2) + 1;
@@ -104,9 +112,9 @@ export class Registers {
     });
   }
 
-  /** Reads which disk this is. Throws EngineError. */
+  /** Loads or creates the disk's id, and starts to vote. Throws EngineError. */
   async start(): Promise<void> {
-    assert(this.#running === undefined, "it starts once");
+    assert(this.#running === undefined, "the registers have already been started");
     this.#running = this.#open();
     this.#running.walk?.start();
   }
@@ -133,21 +141,21 @@ export class Registers {
     this.#running?.sweep.begin("forget");
   }
 
-  /** Why `handOver` is not complete; undefined when it is. */
+  /** Returns why the handover is not complete yet, or undefined if it is complete. */
   whyBusy(): string | undefined {
     return this.#running === undefined ? "it is not open" : this.#running.sweep.whyBusy();
   }
 
   /**
-   * Whether no vote record of an earlier disk is missing on this one, so that the cluster can lose
-   * another disk. Always false without `lists`.
+   * Whether this disk has recovered every vote record of the node's earlier disks, so that the
+   * cluster can survive the loss of another disk. Always false without `lists`.
    */
   get isWhole(): boolean {
     const { peers } = this.#electorates;
     return peers !== undefined && this.#running?.standing.isWhole(peers) === true;
   }
 
-  /** Here and below, `key` must not be changed before the answer. */
+  /** Reads a value. In all requests, `key` must not be modified until the promise settles. */
   get(key: Uint8Array, timeoutMs: number): Promise<RegisterAnswer> {
     return this.#request(key, undefined, timeoutMs, ONLY_TRY);
   }
@@ -163,7 +171,7 @@ export class Registers {
     return this.#request(key, { kind: "put", id, value }, timeoutMs, order);
   }
 
-  /** Writes `value` if the current value is `expected`. Undefined means no value, in both. */
+  /** Writes `value` if the current value is `expected`. For both, undefined means no value. */
   compareAndSet(
     key: Uint8Array,
     expected: Uint8Array | undefined,
@@ -229,7 +237,7 @@ export class Registers {
       const listed = await listing;
       if (this.#running !== undefined) this.#parts.send(from, encodeVoteMessage(listed));
     } catch (error) {
-      // The asking node retries, here or at another voter.
+      // The requesting node will retry, with this node or with another voter.
       if (!(error instanceof EngineError)) throw error;
       this.#parts.runtime.probes.mark("consensus could not list");
     }

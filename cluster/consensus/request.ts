@@ -1,19 +1,19 @@
-// One request for a register, from its call to its answer.
+// One request for a register, from the call to the response.
 //
-// A change is applied once, however often it is tried, because the state has the outcomes of each
-// client's open requests (register-state.ts). A client without an entry is new to the key, or was
-// forgotten:
-//  1. If no client was ever forgotten, the request is new.
-//  2. The first try is new until its client may send the next one. A quarter of that time is
-//     reserved for the first try's own delivery.
-//  3. If this try has proposed its change and was refused, the request is new unless a client was
-//     forgotten since.
-//  4. In all other cases nothing is written, and the request ends in CLUSTER_TIMEOUT.
-// So some retries fail: those of clients that are new to a key which hundreds of others have
-// written. Gets never do.
+// A change is applied at most once, however often it is retried, because the state records the
+// outcomes of each client's open requests (register-state.ts). A client without an entry is either
+// new to the key, or its entry was evicted. These rules distinguish the two cases:
+//  1. If no client was ever evicted, the request is new.
+//  2. A first attempt is new until its client may send a retry. A quarter of that interval is
+//     reserved for the delivery of the first attempt.
+//  3. If this attempt has already proposed its change in a round that failed, the request is new
+//     unless a client was evicted since then.
+//  4. In all other cases nothing is written, and the request fails with CLUSTER_TIMEOUT.
+// So a retry can fail if its client is new to a key that hundreds of other clients have written.
+// Gets never fail for this reason.
 //
-// This uses no clock of another node. Only point 2 assumes a bound: the first try is delivered
-// within a quarter of the time until the next one.
+// No other node's clock is used. Only rule 2 assumes a time bound: the first attempt is delivered
+// within a quarter of the retry interval.
 
 import { ClusterError } from "../errors.ts";
 import type { NodeId, NodeProbes } from "../runtime.ts";
@@ -21,25 +21,25 @@ import type { RequestId } from "../versioning/dvv-set.ts";
 import { CLIENTS_MAX, type RegisterState } from "./register-state.ts";
 
 export interface RegisterAnswer {
-  /** The value after the request; undefined for none. A view that must not be changed. */
+  /** The value after the request, or undefined if there is none. The view must not be modified. */
   readonly value: Uint8Array | undefined;
-  /** The request wrote, in this try or an earlier one; false for a get. */
+  /** Whether the request wrote, in this attempt or an earlier one; false for a get. */
   readonly isSwapped: boolean;
   /** The members of the quorum that decided. */
   readonly answeredBy: readonly NodeId[];
 }
 
 /**
- * The share of the time until the next try in which the first try counts as the only one. The rest
- * is reserved for its delivery.
+ * The fraction of the retry interval during which the first attempt counts as the only attempt. The
+ * remainder is reserved for its delivery.
  */
 const ALONE_SHARE = 0.75;
 
-/** Tells nodes which requests of a client may still be tried. */
+/** The client's guarantees about its retries, which nodes use for deduplication. */
 export interface TryOrder {
-  /** The client has no open request with a lower number, so none of those is retried. */
+  /** The client has no open request with a lower number, so lower numbers are never retried. */
   readonly openFrom: number;
-  /** The client sends no other try for this long, unless this one is refused. 0 for a retry. */
+  /** The client sends no retry for this long, unless this attempt is refused. 0 for a retry. */
   readonly aloneMs: number;
 }
 
@@ -60,7 +60,9 @@ export class RegisterRequest {
   /** Undefined for a get. */
   readonly change: RegisterChange | undefined;
   readonly answer: Promise<RegisterAnswer>;
-  /** A state with its write was sent, so the write may happen even after this request has ended. */
+  /**
+   * A state with this write has been proposed, so it may take effect even after the request ends.
+   */
   mayWrite = false;
   isSwapped = false;
   /** The value right after this change, before the next change of the same proposal. */
@@ -68,9 +70,9 @@ export class RegisterRequest {
   cancelTimer: (() => void) | undefined;
   readonly #settle: PromiseWithResolvers<RegisterAnswer>;
   readonly #openFrom: number;
-  /** No other try can have been applied before this time, by this node's clock. */
+  /** No other attempt can have been applied before this time, by this node's clock. */
   readonly #othersFromMs: number;
-  /** The state's `forgotten` count when this try first proposed its change. */
+  /** The state's eviction count when this attempt first proposed its change. */
   #forgottenBefore: number | undefined;
 
   constructor(change: RegisterChange | undefined, { openFrom, aloneMs }: TryOrder, nowMs: number) {
@@ -82,8 +84,8 @@ export class RegisterRequest {
   }
 
   /**
-   * The state that the request leads to: `state` itself for a get or a decided request; undefined
-   * when nobody knows whether the request was applied before.
+   * Returns the state after the request: `state` itself for a get or an already decided request,
+   * and undefined if it is unknown whether the request was applied before.
    */
   applyTo(state: RegisterState, nowMs: number, probes: NodeProbes): RegisterState | undefined {
     const after = this.#after(state, nowMs, probes);
@@ -133,8 +135,8 @@ export class RegisterRequest {
   }
 
   /**
-   * Ends the request unapplied, because an earlier try may have been applied. As always, the
-   * reported fate is that of this try only.
+   * Fails the request without applying it, because an earlier attempt may have been applied. As
+   * always, the error's `fate` describes this attempt only.
    */
   endUnknown(probes: NodeProbes): void {
     probes.mark("consensus may have forgotten a request");
@@ -166,7 +168,9 @@ export class RegisterRequest {
   }
 }
 
-/** Applies the requests in order. Removes and ends those that may have been applied before. */
+/**
+ * Applies the requests in order. Requests whose earlier outcome is unknown are removed and failed.
+ */
 export function applyAll(
   requests: RegisterRequest[],
   before: RegisterState,

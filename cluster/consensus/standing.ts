@@ -1,47 +1,50 @@
-// Whether this disk may vote. A lost disk takes its promises and accepted states with it, so its
-// replacement must not vote as if there had been none. Each disk has a number (`VoterFile`), and
-// every vote carries a roll: the disks that all voters have, as far as this voter knows. A quorum
-// has one roll. (After the crash-consistent quorums of Michael, Ports, Sharma and Szekeres,
-// "Recovering Shared Objects Without Stable Storage", DISC 2017.)
+// Decides whether this disk may vote. A lost disk loses its promises and accepted states, so its
+// replacement must not vote as if they had never existed. Each disk has a random id (`VoterFile`),
+// and every vote carries a roll: a hash of the disk ids of all voters, as recorded by this voter.
+// All votes of a quorum must have the same roll. (After the crash-consistent quorums of Michael,
+// Ports, Sharma and Szekeres, "Recovering Shared Objects Without Stable Storage", DISC 2017.)
 //
 // Invariants, for a key and its voters:
-//  I1. A disk votes only when every other voter has stored its number in place of the node's
-//      earlier disk.
-//  I2. A replacement disk votes on a key only when it has a record that covers everything that the
-//      lost disks promised and accepted in quorums, or when there was nothing of that kind.
-//  I3. Once a file has replaced a disk number, that number never returns.
+//  I1. A disk votes only after every other voter has stored its id in place of the node's earlier
+//      disk id.
+//  I2. A replacement disk votes on a key only if it has a record that covers everything that the
+//      lost disks promised and accepted in quorums, or if they cast no such vote.
+//  I3. Once a voter file has replaced a disk id, the old id never returns.
 //
-// I1 is reached in two round trips with each peer, "hello" - "challenge" - "join" - "welcome". A
-// message of an earlier disk may still arrive, but that disk can no longer answer the challenge,
-// and the challenge of its successor invalidates it; so I3 holds. A welcome also contains the
-// sender's disk number. So by I1 a voter knows the current disk of every other voter.
+// I1 is established by a handshake of two round trips with each peer: "hello", "challenge", "join",
+// "welcome". A message from an earlier disk may still arrive, but that disk can no longer answer
+// the challenge, and the challenge to its successor invalidates the old challenge; so I3 holds. A
+// welcome also contains the sender's disk id, so by I1 a voter has the current disk id of every
+// other voter.
 //
 // Why a quorum with one roll is safe. Let a quorum Q with one roll accept state s under ballot b,
 // and let a ballot c > b have the promises of a quorum P with one roll. Some voter X is in both. If
-// X used one disk for both votes, it accepted s before it promised c, since it accepts nothing
-// below a promise, and its promise reports s. Otherwise the later of its disks has a record (I2)
-// with one of these origins:
-//   recovery.ts: So many voters answered with one roll, which has the later disk of X, that one of
-//      them, Y, is also in Q (or P). If Y answered after its vote there, the record covers this
-//      vote: the later disk's promise reports s, or it has promised c and refuses b. If Y answered
-//      before its vote, the roll of the vote had the later disk of X, unlike that of the quorum. If
-//      Y lost its disk in between, and a later disk of Y answered, that one covers the vote by I2.
-//      If an earlier disk of Y answered, the voting disk was made after that, and was welcomed by
-//      the later disk of X, so its roll had that disk.
-//   No record: No voter knew an earlier disk of X, so there was no vote of one (I1); or every other
-//      voter has lost its disk too, and nothing is left that could tell.
-//   A walk: So many other voters that had lost nothing listed their keys, and this key was not
-//      among them.
-// Hence c sees s, and by induction so do all later ballots, as in Paxos. In the same way, a quorum
-// that peeks, all at one accepted ballot b with nothing promised above it, proves that b was
-// accepted by a quorum, and that nothing above b was when the first of them was asked. So a get
-// that returns the state of b misses nothing that was complete before it began.
+// X used the same disk for both votes, it accepted s before it promised c, since it accepts nothing
+// below a promise, and so its promise reports s. Otherwise the later disk of X satisfies I2 in one
+// of these ways:
+//  - Recovery (recovery.ts): enough voters responded with one roll, which includes the later disk
+//    of X, that one of them, Y, is also in Q (or P). If Y responded after its vote in that quorum,
+//    the record covers the vote: the later disk's promise reports s, or it has promised c and
+//    refuses b. If Y responded before its vote, the roll of that vote included the later disk of X,
+//    and so differed from the quorum's roll. If Y lost its disk in between, and a later disk of Y
+//    responded, that disk covers the vote by I2. If an earlier disk of Y responded, the voting disk
+//    was created afterwards and was welcomed by the later disk of X, so its roll included that
+//    disk.
+//  - No record: no voter had stored an earlier disk of X, so no earlier disk voted (I1); or every
+//    other voter has lost its disk too, and no evidence of the vote remains.
+//  - Recovery walk (recovery.ts): enough other voters with complete records listed their keys, and
+//    this key was not among them.
+// Hence c sees s, and by induction so do all later ballots, as in Paxos. By the same argument, if
+// all members of a quorum respond to a peek with the same accepted ballot b and no higher promise,
+// then a quorum accepted b, and no quorum had accepted a higher ballot when the first member was
+// queried. So a get that returns the state of b misses no write that completed before the get
+// began.
 //
-// Downsides: a new disk cannot vote before every other voter was up once; when a majority of the
-// disks is lost, keys that were voted on stay unavailable. The loss of a single voter's disk looks
-// like a first start, and so does the loss of all disks at once. Disks that were lost at the same
-// time never count as whole for each other: they vote, but a disk that is lost later needs more of
-// the other voters for keys that are new to it.
+// Downsides: a new disk cannot vote until every other voter has been up once. When a majority of
+// the disks is lost, keys that were voted on stay unavailable. If a key has a single voter, the
+// loss of its disk looks like a first start, and so does the loss of all disks at once. Disks that
+// were replaced at the same time never regard each other as complete: they vote, but a disk that is
+// replaced later needs more of the other voters for keys of which it has no record.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -71,9 +74,9 @@ interface StandingParts {
 export class Standing implements DiskRegister {
   readonly #parts: StandingParts;
   readonly #random: RandomStream;
-  /** The open challenge per node; a newer disk replaces it. */
+  /** The pending challenge for each node. A hello from a newer disk replaces it. */
   readonly #challenges = new Map<NodeId, Challenge>();
-  /** The nodes that do not know this disk yet. */
+  /** The nodes that have not stored this disk's id yet. */
   readonly #wanted = new Set<NodeId>();
   #cancelTimer: (() => void) | undefined;
 
@@ -93,7 +96,7 @@ export class Standing implements DiskRegister {
     return node === file.node ? file.disk : (file.peer(node)?.disk ?? 0);
   }
 
-  /** Whether I1 holds for these nodes. If not, this disk introduces itself to them. */
+  /** Whether all these nodes have stored this disk's id (I1). Starts a handshake with the rest. */
   isKnownTo(nodes: readonly NodeId[]): boolean {
     const { file } = this.#parts;
     let isKnown = file.isSound;
@@ -116,7 +119,9 @@ export class Standing implements DiskRegister {
     return electorate.outlasts(walked, electorate.indexOf(file.node));
   }
 
-  /** Whether this disk lacks no vote record of an earlier one, for keys shared with `peers`. */
+  /**
+   * Whether this disk has recovered all vote records of earlier disks for keys shared with `peers`.
+   */
   isWhole(peers: readonly NodeId[]): boolean {
     const { file } = this.#parts;
     for (const node of peers) {
@@ -138,8 +143,7 @@ export class Standing implements DiskRegister {
           this.#welcome(from);
           return;
         }
-        // The nonce is kept for repeated hellos, since the answer may take longer than the next
-        // hello.
+        // Repeated hellos get the same nonce, since the join may arrive after the next hello.
         const known = this.#challenges.get(from);
         const nonce = known?.disk === disk ? known.nonce : this.#random.nextBelow(NONCE_BOUND);
         this.#challenges.set(from, { disk, nonce });
@@ -201,19 +205,19 @@ export class Standing implements DiskRegister {
   }
 }
 
-// The number of this disk, and the known disks of other nodes, in a small file. It is lost together
-// with the vote records, so its absence identifies a new disk.
+// The voter file stores the id of this disk and the known disk ids of other nodes. It is lost
+// together with the vote records, so its absence identifies a new disk.
 //
-//   file := "rbVD" format checksum body        little-endian words; the checksum is of the body
+//   file := "rbVD" format checksum body little-endian 32-bit words; the checksum covers the body
 //   body := `voterFileBody`
 //
 // Invariants:
 //  I4. All data read from the file is durable. A method that returns true has stored its change
 //      durably; false means that the disk is full, and nothing changed. After an exception the
 //      content is unknown, and this disk no longer votes.
-//  I5. Knowledge only grows: a peer's disk is replaced by another, never removed.
+//  I5. A peer's disk id may be replaced by another id, but is never removed.
 //
-// Downside: removing the engine's data without this file creates a voter that has forgotten its
+// Downside: removing the engine's data without this file creates a voter that has silently lost its
 // votes. Both must be restored or removed together.
 
 const VOTER_FILE = "VOTER";
@@ -228,21 +232,23 @@ const IS_WALKED = 4;
 
 const voterFileBody = record({
   node: nodeName,
-  /** From 1 to 2^48. */
+  /** The disk id, from 1 to 2^48. */
   disk: integer,
   isSuccessor: flag,
-  /** `disk` is 0 when unknown; `flags` are the bits above. */
+  /** `disk` is 0 if unknown; `flags` combines the bit constants above. */
   peers: list(record({ node: nodeName, disk: integer, flags: integer })),
 });
 
 interface Peer {
-  /** 0 when unknown. */
+  /** The peer's disk id, or 0 if unknown. */
   readonly disk: number;
-  /** The peer has durably stored our disk in place of any earlier one. */
+  /** The peer has durably stored our disk id in place of any earlier id. */
   readonly knowsUs: boolean;
-  /** This node knew an earlier disk of the peer. */
+  /** This node had stored an earlier disk id for the peer. */
   readonly hadAnother: boolean;
-  /** While it was whole, the peer listed every key on which it voted together with us. */
+  /**
+   * The peer has listed every key that it shares with this node, while its records were complete.
+   */
   readonly isWalked: boolean;
 }
 
@@ -250,7 +256,7 @@ const STRANGER: Peer = { disk: 0, knowsUs: false, hadAnother: false, isWalked: f
 
 interface VoterFileOptions {
   readonly files: FileSystem;
-  /** Lost together with the vote records; created if absent. */
+  /** The file's folder, created if absent. It must be lost together with the vote records. */
   readonly dir: string;
   readonly node: NodeId;
   readonly random: RandomStream;
@@ -260,7 +266,7 @@ interface VoterFileOptions {
 export class VoterFile {
   readonly node: NodeId;
   readonly disk: number;
-  /** This object has created the number of the disk; a damaged file counts as absent. */
+  /** Whether the disk id was just generated, because the file was absent or damaged. */
   readonly isNew: boolean;
   readonly #files: FileSystem;
   readonly #dir: string;
@@ -275,19 +281,19 @@ export class VoterFile {
     this.#dir = dir;
     const disk = this.#read();
     this.isNew = disk === undefined;
-    // The clock is added, so that equal random streams create different numbers a millisecond
-    // later.
+    // Mix in the wall clock, so that identical random streams still yield different ids at
+    // different times.
     const wall = (Math.max(0, Math.floor(nowWallMs)) * 65_536) % DISK_BOUND;
     this.disk = disk ?? 1 + ((random.nextBelow(DISK_BOUND) + wall) % DISK_BOUND);
     if (this.isNew) this.#save();
   }
 
-  /** Some peer knew an earlier disk of this node, so records may have been lost. */
+  /** Whether a peer had stored an earlier disk of this node, so that records may have been lost. */
   get isSuccessor(): boolean {
     return this.#isSuccessor;
   }
 
-  /** False after a failed write. */
+  /** False after a failed write has left the file's content unknown. */
   get isSound(): boolean {
     return this.#isSound;
   }
@@ -296,29 +302,32 @@ export class VoterFile {
     return this.#peers.get(node);
   }
 
-  /** Stores that `node` now has this disk. */
+  /** Records that `node` now has the given disk id. */
   learnDisk(node: NodeId, disk: number): boolean {
     const peer = this.#peers.get(node) ?? STRANGER;
     return this.#learn(node, { ...peer, disk, hadAnother: peer.hadAnother || peer.disk !== 0 });
   }
 
-  /** Stores that `node`, with `disk`, knows ours; `isSuccessor` if it knew an earlier one. */
+  /**
+   * Records a welcome from `node`, whose disk id is `disk`. `isSuccessor` means that `node` had
+   * stored an earlier disk of this node.
+   */
   learnWelcome(node: NodeId, disk: number, isSuccessor: boolean): boolean {
     const peer = this.#peers.get(node) ?? STRANGER;
-    // A known disk came from a join, which is newer than any welcome.
+    // Keep an id that is already stored: it came from a join, which is newer than any welcome.
     const known = peer.disk === 0 ? disk : peer.disk;
     return this.#learn(node, { ...peer, disk: known, knowsUs: true }, isSuccessor);
   }
 
-  /** Stores that `node` has listed all its keys. */
+  /** Records that `node` has listed all its keys. */
   learnWalked(node: NodeId): boolean {
     return this.#learn(node, { ...(this.#peers.get(node) ?? STRANGER), isWalked: true });
   }
 
   #learn(node: NodeId, peer: Peer, isSuccessor = false): boolean {
-    assert(node !== this.node, "a node is no peer of itself");
+    assert(node !== this.node, "a node cannot be its own peer");
     const before = { peer: this.#peers.get(node), isSuccessor: this.#isSuccessor };
-    assert(peer.disk > 0 || before.peer === undefined, "I5: a disk is not forgotten");
+    assert(peer.disk > 0 || before.peer === undefined, "I5: a peer's disk id must not be removed");
     this.#peers.set(node, peer);
     this.#isSuccessor ||= isSuccessor;
     try {
@@ -334,12 +343,12 @@ export class VoterFile {
   }
 
   #save(): void {
-    assert(this.#isSound, "I4: nothing is learned after a write that failed");
+    assert(this.#isSound, "I4: the voter file must not change after a failed write");
     try {
       makeFolder(this.#files, this.#dir);
       replaceFile(this.#files, this.#dir, VOTER_FILE, this.#encode());
     } catch (cause) {
-      const error = ioError(cause, "cannot write which disk this is", this.#path());
+      const error = ioError(cause, "cannot write the voter file", this.#path());
       // When the disk is full, the previous file remains valid.
       this.#isSound = error.code === "ENGINE_NO_SPACE";
       throw error;
@@ -364,21 +373,22 @@ export class VoterFile {
     return bytes;
   }
 
-  /** The disk number in the file, after loading the rest; undefined when there is no valid file. */
+  /** Loads the file and returns its disk id, or undefined if there is no valid file. */
   #read(): number | undefined {
     const file = this.#path();
     let bytes: Uint8Array | undefined;
     try {
       bytes = readReplaced(this.#files, this.#dir, VOTER_FILE);
     } catch (error) {
-      throw ioError(error, "cannot read which disk this is", file);
+      throw ioError(error, "cannot read the voter file", file);
     }
     if (bytes === undefined || bytes.length <= HEADER_BYTES) return undefined;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const body = bytes.subarray(HEADER_BYTES);
     if (view.getUint32(0, true) !== MAGIC) return undefined;
     const format = view.getUint32(4, true);
-    // The highest bit of the seed and that of a word of the body can change together unnoticed.
+    // The format seeds the checksum, which misses a flip of the seed's top bit together with the
+    // top bit of a word in the body. This range check catches that case.
     if (format > FORMAT_MAX) return undefined;
     if (view.getUint32(8, true) !== checksumBytes(body, format)) return undefined;
     if (format !== FORMAT) throw unknownFormat(file, 4, format);

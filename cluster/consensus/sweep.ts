@@ -1,28 +1,30 @@
-// Scans all vote records when the plan changes: decided states move to the next voters, and former
-// voters delete their records.
+// Scans all vote records when the plan (the assignment of keys to nodes) changes: decided states
+// move to the next voters, and former voters delete their records.
 //
-// Steps of `hand over`, which every node does while both lists of voters decide:
-//  1. It waits until this disk covers every key that the node ever voted on: a lost disk may have
-//     had a key that no other node would hand over (recovery.ts refills it).
-//  2. Each key with two lists of voters is read once. Such a get ends when majorities of both have
-//     accepted the same ballot (proposal.ts); the state is only sent if the next voters lack it.
-// After an interruption the scan starts over: a key that is done costs one round of peeks.
+// Every node runs the task "hand over" while both lists of voters decide jointly:
+//  1. The node waits until its disk covers every key that it ever voted on: a lost disk may have
+//     held a key that no other node would hand over (recovery.ts refills the disk).
+//  2. Each key with two lists of voters is read once. Such a get completes when majorities of both
+//     lists have accepted the same ballot (proposal.ts). The state is sent only if the next voters
+//     do not have it.
+// After an interruption the scan starts over; a key that was already handed over costs one round of
+// read-only peeks.
 //
-// Steps of `forget`, when the next voters decide alone: each key on which this node has no vote is
-// removed.
+// The task "forget" runs once the next voters decide alone. It deletes each key on which this node
+// no longer votes.
 //
 // Why the next voters may then decide alone. Votes belong to one epoch (electorate.ts), and a node
-// never returns to an older one. Let the current voters alone have decided a write. A majority of
-// them has records of the key, and each of these that is not gone for good reads the key under both
-// lists, after its last vote under the old list alone. This get sees the decision, since majorities
-// of the current voters overlap, and leaves it, or a later state, with a majority of the next
-// voters. Its ballot is above all that a majority of the current voters ever promised, so no older
-// proposal of theirs can still succeed. For the same reason a former voter may delete its records:
-// no majority that still counts has its vote.
+// never returns to an older epoch. Suppose that the current voters alone decided a write. A
+// majority of them has records of the key, and each of these that is not permanently gone reads the
+// key under both lists, after its last vote under the old list alone. This get sees the decision,
+// since majorities of the current voters overlap, and leaves it, or a later state, with a majority
+// of the next voters. Its ballot is higher than any that a majority of the current voters ever
+// promised, so no older proposal can still succeed. For the same reason a former voter may delete
+// its records: its vote is not part of any majority that still counts.
 //
 // Invariants:
-//  I1. `hand over` is complete only when every key that had two lists of voters and a record at its
-//      beginning was read since.
+//  I1. "hand over" completes only after it has read every key that had two lists of voters and a
+//      record when the task began.
 
 import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -39,7 +41,7 @@ const READ_TIMEOUT_MS = 2000;
 const RETRY_MS = 200;
 /** The number of concurrent reads. */
 const READERS = 8;
-/** Approximate size of the messages of a get. */
+/** The approximate total size of the messages of one get, for throttling. */
 const GET_BYTES = 500;
 
 export type SweepTask = "hand over" | "forget";
@@ -52,23 +54,23 @@ export interface SweepParts {
   readonly standing: Standing;
   readonly acceptor: Acceptor;
   readonly read: (key: Uint8Array, timeoutMs: number) => Promise<RegisterAnswer>;
-  /** Returns undefined when the bytes may be sent now, else a promise for that moment. */
+  /** Returns undefined if the bytes may be sent now, else a promise that resolves when they may. */
   readonly pace: (bytes: number) => Promise<void> | undefined;
   readonly watch: (work: Promise<unknown>) => void;
 }
 
 export class Sweep {
   readonly #parts: SweepParts;
-  /** The number of the current or last sweep. A new sweep ends the one before it. */
+  /** The sequence number of the current or last sweep. Incrementing it cancels a running sweep. */
   #turn = 0;
-  /** Why the current sweep has not ended; undefined when it has. */
+  /** Why the current sweep is still running; undefined once it has finished. */
   #whyBusy: string | undefined;
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
   }
 
-  /** Begins a task and ends the current one. */
+  /** Cancels the current task and starts the given task. */
   begin(task: SweepTask): void {
     this.stop();
     this.#whyBusy = "it has just begun to hand keys over";
@@ -76,7 +78,7 @@ export class Sweep {
     this.#parts.watch(task === "forget" ? this.#forget(turn) : this.#handOver(turn));
   }
 
-  /** Undefined when the last sweep is complete. */
+  /** Returns why the last sweep is still running, or undefined if it is complete. */
   whyBusy(): string | undefined {
     return this.#whyBusy;
   }
@@ -91,7 +93,7 @@ export class Sweep {
       this.#whyBusy = undefined;
       return;
     }
-    // A scan may not find the latest writes before they have settled.
+    // A scan may miss writes that are still pending.
     await records.allSettled();
     while (!this.#coversAll()) {
       this.#whyBusy = "it lost its disk, and has not got back all keys that it votes on";
@@ -129,12 +131,12 @@ export class Sweep {
   #coversAll(): boolean {
     const { standing, electorates } = this.#parts;
     const { own, peers } = electorates;
-    // Only a disk that all peers know can tell whether the node had an earlier one.
+    // Whether the node had an earlier disk is known only after the handshake with every peer.
     if (own === undefined || peers === undefined || !standing.isKnownTo(peers)) return false;
     return own.every((electorate) => standing.trustsAbsence(electorate));
   }
 
-  /** Calls `use` for each page of keys. Resolves to whether it reached the end. */
+  /** Calls `visit` for each page of keys. Resolves to false if the sweep was cancelled. */
   async #eachPage(
     turn: number,
     use: (keys: readonly Uint8Array[]) => Promise<void>,
@@ -153,7 +155,7 @@ export class Sweep {
     return false;
   }
 
-  /** Undefined when the engine cannot read now. */
+  /** Reads a page of keys. Returns undefined if the engine cannot read at the moment. */
   async #page(after: Uint8Array | undefined): Promise<KeyPage | undefined> {
     try {
       return await keysAfter(this.#parts.engine, after);

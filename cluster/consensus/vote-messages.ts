@@ -1,8 +1,9 @@
-// The messages between the voters of a linearizable keyspace: the rounds of CASPaxos (peek,
-// prepare, accept), the introduction of a disk (hello to welcome, see standing.ts), and the keys
-// that a node has voted on (list and listed, see recovery.ts).
+// The messages between the voters of a linearizable keyspace: the CASPaxos rounds (peek, prepare,
+// accept), the handshake that registers a disk (hello, challenge, join, welcome; see
+// voter-eligibility.ts), and the listing of the keys that a node has voted on (list, listed; see
+// recovery.ts).
 //
-// Downside: every accept and promise carries the whole state, even after a small change.
+// Downside: every accept and promise carries the entire state, even after a small change.
 
 import { KEY_BYTES_MAX } from "../../engines/engine.ts";
 import { messageError } from "../errors.ts";
@@ -23,13 +24,16 @@ import {
 import { ballot, NO_BALLOT } from "./ballot.ts";
 import { RegisterState } from "./register-state.ts";
 
-/** The limit of keys per page. */
+/** The maximum number of keys per page. */
 const KEYS_MAX = 128;
 
-const key = checked(bytes, ({ length }) => length <= KEY_BYTES_MAX, "a key that is too long");
-const disk = checked(integer, (it) => it > 0, "a disk without a number");
+const key = checked(bytes, ({ length }) => length <= KEY_BYTES_MAX, "key is too long");
+const disk = checked(integer, (it) => it > 0, "disk id must not be 0");
 
-/** An encoded RegisterState. Voters store the bytes unchanged, so they are validated here. */
+/**
+ * Wraps a field that holds an encoded RegisterState. Voters store the bytes unchanged, so they are
+ * validated here.
+ */
 function stateIn<Run extends Uint8Array | undefined>(run: Field<Run>): Field<Run> {
   return {
     write: (writer, state) => run.write(writer, state),
@@ -44,23 +48,23 @@ function stateIn<Run extends Uint8Array | undefined>(run: Field<Run>): Field<Run
 }
 
 const request = {
-  /** The number of the poll, repeated in answers. */
+  /** The poll's request number, which responses repeat. */
   number: integer,
-  /** The plan mark (electorate.ts) of the asking node. */
+  /** The hash of the sender's plan, that is, of the epoch and the key's voters (electorate.ts). */
   plan: integer,
   key,
 };
-const WRONG_BALLOT = "a ballot that is not one of such a message";
+const WRONG_BALLOT = "invalid ballot for this kind of message";
 
-const voteMessage = oneOfKinds("a message between voters", {
-  /** Asks for the promised and accepted ballots, and changes nothing. */
+const voteMessage = oneOfKinds("a vote message", {
+  /** Requests the promised and accepted ballots, and changes nothing. */
   peek: [1, { ...request, wantsState: flag }],
-  /** Asks for the promise to accept nothing below the ballot, and for the accepted state. */
+  /** Requests a promise to accept no lower ballot, and the accepted state. */
   prepare: [
     2,
     { ...request, ballot: checked(ballot, (it) => it.counter > 0 && it.step === 0, WRONG_BALLOT) },
   ],
-  /** Asks to accept this state under this ballot. */
+  /** Requests that the voter accept this state under this ballot. */
   accept: [
     3,
     {
@@ -74,11 +78,12 @@ const voteMessage = oneOfKinds("a message between voters", {
     {
       number: integer,
       /**
-       * `done`: the request is fulfilled durably. `refused`: a higher ballot was promised.
-       * `noVote`: the node may not vote on the key now, or has another plan.
+       * `done`: the request succeeded, and its effect is durable. `refused`: a higher ballot was
+       * promised. `noVote`: the node may not vote on the key at the moment, or has a different
+       * plan.
        */
-      outcome: oneOfNames({ done: 1, refused: 2, noVote: 3 }, "an outcome that is none"),
-      /** The roll mark (electorate.ts) of the answering node; 0 without a vote. */
+      outcome: oneOfNames({ done: 1, refused: 2, noVote: 3 }, "unknown outcome"),
+      /** The responder's hash of the voters' disk ids (electorate.ts); 0 if it did not vote. */
       roll: integer,
       promised: ballot,
       accepted: ballot,
@@ -89,9 +94,12 @@ const voteMessage = oneOfKinds("a message between voters", {
   hello: [5, { disk }],
   challenge: [6, { disk, nonce: integer }],
   join: [7, { disk, nonce: integer }],
-  /** `own` is the sender's disk; `isSuccessor` when it knew an earlier disk of the receiver. */
+  /**
+   * `disk` is the receiver's disk id and `own` the sender's. `isSuccessor` means that the sender
+   * had stored an earlier disk of the receiver.
+   */
   welcome: [8, { disk, own: disk, isSuccessor: flag }],
-  /** Asks for the keys after `after` on which the sender votes too. */
+  /** Requests the keys after `after` on which the sender also votes. */
   list: [9, { number: integer, after: optionalBytes }],
   listed: [
     10,
@@ -100,7 +108,7 @@ const voteMessage = oneOfKinds("a message between voters", {
       keys: list(key, KEYS_MAX),
       /** The next page begins after this key; undefined at the end. */
       next: optionalBytes,
-      /** The sender has listed every key on which it ever voted together with the receiver. */
+      /** The sender's records are complete, so the list omits no key shared with the receiver. */
       isWhole: flag,
     },
   ],
@@ -113,19 +121,22 @@ export type VoteMessageOf<Kind extends VoteMessage["kind"]> = Extract<
 >;
 export type VoteRequest = VoteMessageOf<"peek" | "prepare" | "accept">;
 export type VoteAnswer = VoteMessageOf<"answer">;
-/** The messages that introduce a disk to another node. */
+/** The messages of the handshake that registers a disk with another node. */
 export type DiskMessage = VoteMessageOf<"hello" | "challenge" | "join" | "welcome">;
 
 export function encodeVoteMessage(message: VoteMessage): Uint8Array {
   return encodeAs(voteMessage, message);
 }
 
-/** Byte fields are views. @throws ClusterError CLUSTER_MESSAGE for a malformed message */
+/**
+ * Decodes a message; its byte fields are views into `payload`.
+ * @throws ClusterError CLUSTER_MESSAGE for a malformed message
+ */
 export function decodeVoteMessage(payload: Uint8Array): VoteMessage {
   return decodeAs(voteMessage, payload);
 }
 
-/** An answer with only the fields of `told`. */
+/** Creates the response to a request. Fields that are not in `fields` are left empty. */
 export function answerTo(
   { number }: Pick<VoteRequest, "number">,
   outcome: VoteAnswer["outcome"],

@@ -1,24 +1,24 @@
-// The state that this node believes each member to be in, and how messages change it.
+// This node's view of each member's state (its belief), and how messages change that view.
 //
-// Precedence: states at one incarnation are ordered alive < suspect < dead < left, and a higher
-// incarnation overrides them all (SWIM, section 4.2; memberlist state.go). So beliefs form a
-// lattice: members that received the same messages believe the same, whatever the order.
+// Precedence: states at the same incarnation are ordered alive < suspect < dead < left, and a
+// higher incarnation overrides them all (SWIM, section 4.2; memberlist state.go). So beliefs form a
+// lattice: members that have received the same messages agree, whatever the order.
 //
-// Steps for a message about a member:
-//  1. About this node itself: an accusation is refuted with a higher incarnation, and stale news
-//     are corrected.
-//  2. About another member: a message that does not override the belief changes nothing. If the
+// Handling of a message about a member:
+//  1. If it is about this node, an accusation (suspect or dead) is refuted with a higher
+//     incarnation, and stale information is corrected.
+//  2. If it is about another member and does not override the belief, nothing changes. If the
 //     member itself sent it, the reply contains the belief, so that the member can choose a higher
 //     incarnation (memberlist issue 311: a node with a new disk would stay dead forever).
-//  3. News are believed and gossiped on.
+//  3. Otherwise the update is applied and gossiped.
 //
-// Steps when a suspicion times out:
-//  1. The suspect gets a ping with the accusation, and one more probe timeout: most members learn
-//     of a suspicion by gossip, which may not have brought them the refutation.
-//  2. Then it is dead, here and, by gossip, everywhere.
+// When a suspicion times out:
+//  1. The suspect gets a ping with the accusation, and one more probe timeout to refute it. Most
+//     members receive a suspicion by gossip, which may not have delivered the refutation to them.
+//  2. The suspect is then declared dead, and this is gossiped to all members.
 //
 // Invariants:
-//  I1. The known incarnation of a member never decreases, this node's included.
+//  I1. The known incarnation of a member never decreases, including this node's own.
 //  I2. A member has a `suspicion` exactly while it is suspect.
 
 import assert from "node:assert";
@@ -74,7 +74,7 @@ export class Beliefs {
     this.#spread(this.self);
   }
 
-  /** Gossips that this node leaves; `onDone` is called when that was sent often enough. */
+  /** Gossips that this node is leaving. `onDone` is called after the last retransmission. */
   leave(onDone: () => void): void {
     const { self } = this;
     self.state = "left";
@@ -86,7 +86,7 @@ export class Beliefs {
     for (const member of this.#parts.context.list.all()) this.#clearSuspicion(member);
   }
 
-  /** `isQuiet` when all other members know it already, so that it is not gossiped. */
+  /** Handles an alive message. With `isQuiet` it is not gossiped, as all other members have it. */
   hearAlive(word: AliveWord, from: NodeId, isQuiet = false): void {
     if (word.node === this.self.node) {
       this.#hearOfSelf(word, from);
@@ -114,7 +114,7 @@ export class Beliefs {
     }
   }
 
-  /** `word.by` is the accuser; a member that accuses itself has left. */
+  /** Handles a dead message. `by` is the accuser; a member that accuses itself has left. */
   hearDead(word: Accusation, from: NodeId): void {
     if (word.node === this.self.node) {
       this.#refute(word, from);
@@ -129,7 +129,10 @@ export class Beliefs {
     this.#spread(member);
   }
 
-  /** Handles an entry of another's list. Dead members become suspect here, so they can refute. */
+  /**
+   * Handles an entry of another node's member list. A member listed as dead only becomes suspect
+   * here, so that it can refute.
+   */
   hearState(word: PartOf<"state">, from: NodeId, isQuiet: boolean): void {
     const { node, state, incarnation } = word;
     const { probes } = this.#parts.context.runtime;
@@ -184,7 +187,7 @@ export class Beliefs {
 
   #raise(incarnation: number): void {
     const { file, context } = this.#parts;
-    assert(incarnation > this.self.incarnation, "I1: incarnations grow");
+    assert(incarnation > this.self.incarnation, "I1: an incarnation must not go backwards");
     if (!file.reserve(incarnation))
       context.runtime.probes.mark("membership incarnation not durable");
     this.self.incarnation = incarnation;
@@ -194,7 +197,7 @@ export class Beliefs {
   #meet({ node, incarnation, boot, meta }: AliveWord, isQuiet: boolean): void {
     const { context, onMeta, onUp, onNews } = this.#parts;
     const nowMs = context.runtime.clock.nowMs();
-    // Byte fields of a message are views into the whole datagram.
+    // Copy `meta`: byte fields of a message are views that would retain the entire datagram.
     const member = new Member(node, incarnation, boot, meta.slice(), nowMs);
     context.list.add(member);
     context.onEvent({ kind: "alive", ...this.#stamp(member), by: node });
@@ -217,7 +220,7 @@ export class Beliefs {
     if (wasDead && from === member.node) onReturn(member);
   }
 
-  /** Answers a stale message with this node's belief, if it came from the member itself. */
+  /** Replies to a stale message with this node's belief, if the member itself sent the message. */
   #correct(member: Member, word: AliveWord, from: NodeId): void {
     if (from !== word.node || this.#parts.context.runtime.probes.isPlanted("stale-ignored")) return;
     const isNews = member.state !== "alive" || word.boot !== member.boot;
@@ -235,7 +238,10 @@ export class Beliefs {
   #become(member: Member, state: MemberState, { incarnation, by }: Accusation): void {
     const { context, onUp } = this.#parts;
     const isMistaken = context.runtime.probes.isPlanted("dead-wins");
-    assert(incarnation >= member.incarnation || isMistaken, "I1: incarnations grow");
+    assert(
+      incarnation >= member.incarnation || isMistaken,
+      "I1: an incarnation must not go backwards",
+    );
     const wasUp = member.isUp;
     const wasState = member.state;
     if (member.isGone && (state === "alive" || state === "suspect")) context.list.revive(member);
@@ -270,7 +276,7 @@ export class Beliefs {
     if (runtime.probes.isPlanted("suspicion-stays")) return;
     const sinceStallMs = runtime.clock.nowMs() - timers.lastMs;
     if (sinceStallMs < settings.probeIntervalMs) {
-      // The stall may have delayed the suspect's refutation.
+      // This process stalled recently, which may have delayed the suspect's refutation.
       runtime.probes.mark("membership gave a suspect more time after a stall");
       member.suspicion!.extend(settings.probeIntervalMs);
       return;

@@ -1,12 +1,12 @@
-// Rumours to be gossiped, after memberlist's TransmitLimitedQueue. Those sent least often go first,
-// among these the longest, and among these the newest.
+// Rumours to be gossiped, after memberlist's TransmitLimitedQueue. The rumours sent least often go
+// first; ties go to the longest, then to the newest.
 //
-// `take` returns, in that order, each rumour that still fits, and drops those that have reached the
-// limit of transmissions.
+// `take` returns, in that order, each rumour that still fits, and drops the rumours that have
+// reached the transmission limit.
 //
 // Invariants:
 //  I1. There is at most one rumour per name: a newer one replaces it.
-//  I2. No rumour is sent more often than the limit at its last transmission.
+//  I2. A rumour is dropped as soon as a transmission reaches the limit that applies at that time.
 
 export interface Broadcast {
   /** The member that the rumour is about. */
@@ -27,7 +27,7 @@ export class BroadcastQueue {
     return this.#byName.size;
   }
 
-  /** `transmits` is the number of earlier transmissions. */
+  /** Queues a rumour. `transmits` is the number of times that it has already been sent. */
   add(name: string, bytes: Uint8Array, onDone?: () => void, transmits = 0): void {
     const before = this.#byName.get(name);
     this.#byName.delete(name);
@@ -36,7 +36,7 @@ export class BroadcastQueue {
     this.#byName.set(name, { name, bytes, onDone, transmits, number });
   }
 
-  /** Takes rumours of at most `limitBytes`, counting `overheadBytes` for each. */
+  /** Returns rumours that total at most `limitBytes`, counting `overheadBytes` extra for each. */
   take(overheadBytes: number, limitBytes: number, transmitsMax: number): Uint8Array[] {
     if (this.#byName.size === 0) return [];
     const taken: Uint8Array[] = [];

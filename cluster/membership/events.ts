@@ -1,4 +1,4 @@
-// Events of membership, from which timelines are drawn, and the nodes that are up.
+// Membership events, from which reports draw timelines, and the interface for node liveness.
 
 import type { NodeId } from "../runtime.ts";
 import type { MemberState } from "./member.ts";
@@ -9,7 +9,7 @@ interface StateEvent {
   readonly atMs: number;
   readonly node: NodeId;
   readonly incarnation: number;
-  /** The accuser; the node itself when it is alive or left. */
+  /** The accuser; the node itself if it is alive or has left. */
   readonly by: NodeId;
 }
 
@@ -28,26 +28,26 @@ interface JoinedEvent {
   readonly kind: "joined";
   readonly atMs: number;
   readonly node: NodeId;
-  /** The member that admitted it; the node itself when it has no seeds to ask. */
+  /** The member that admitted this node; the node itself if it has no other seeds. */
   readonly by: NodeId;
 }
 
 /**
- * - `cluster`: the other node belongs to a cluster with another name.
+ * - `cluster`: the other node belongs to a cluster with a different name.
  * - `clock`: the two clocks are too far apart.
- * - `duplicate`: two processes have the same name.
- * - `detector`: one node uses swim, the other phi.
+ * - `duplicate`: two processes have the same node name.
+ * - `detector`: one node uses the swim failure detector, the other uses phi.
  *
  * Reasons from ownership/admission.ts:
- * - `founding`: the other cluster has the same name, but was founded with another ring.
- * - `ring`: the other ring is divided differently.
- * - `keyspaces`: a keyspace is missing or has other settings.
+ * - `founding`: the other cluster has the same name, but was created with a different ring.
+ * - `ring`: the other node's ring is partitioned differently.
+ * - `keyspaces`: a keyspace is missing or has different settings.
  */
 type RefusalReason =
   | ("cluster" | "clock" | "duplicate" | "detector")
   | ("founding" | "ring" | "keyspaces");
 
-/** Both sides emit this event. */
+/** A node was refused as a member. Both the refused and the refusing node emit this event. */
 export interface RefusedEvent {
   readonly kind: "refused";
   readonly atMs: number;
@@ -55,11 +55,11 @@ export interface RefusedEvent {
   readonly node: NodeId;
   readonly by: NodeId;
   readonly reason: RefusalReason;
-  /** Explains the refusal and its cure. */
+  /** Explains the refusal and how to fix it. */
   readonly message: string;
 }
 
-/** This process was stalled, and has noticed it. */
+/** This process detected that it had been stalled. */
 interface StalledEvent {
   readonly kind: "stalled";
   readonly atMs: number;
@@ -67,7 +67,7 @@ interface StalledEvent {
   readonly lateMs: number;
 }
 
-/** A member was forgotten after a long absence. */
+/** A member was removed from the list after a long absence. */
 interface ReapedEvent {
   readonly kind: "reaped";
   readonly atMs: number;
@@ -82,11 +82,11 @@ export type MembershipEvent =
   | StalledEvent
   | ReapedEvent;
 
-// The nodes believed to be up. A belief may be wrong and differ between nodes: it only decides
-// which replicas a request asks, never what the request guarantees.
+// Reports which nodes are believed to be up. This view may be wrong and may differ between nodes:
+// it only decides which replicas a request is sent to, never what the request guarantees.
 
 export interface Liveness {
   isUp(node: NodeId): boolean;
-  /** Called after a belief has changed. */
+  /** Registers a listener that is called after a node is marked up or down. */
   onChange(listener: (node: NodeId, isUp: boolean) => void): void;
 }

@@ -1,10 +1,10 @@
-// Sends all datagrams of membership, filled up with rumours, and runs rounds of gossip as long as
-// there are rumours.
+// Sends all membership datagrams, piggybacks rumours on them, and runs gossip rounds while rumours
+// are queued.
 //
 // Invariants:
-//  I1. No datagram is longer than the settings say.
-//  I2. Every message to a member believed suspect or dead contains that accusation, so that it can
-//      refute at once (Lifeguard L3 does this for pings only).
+//  I1. No datagram is longer than `settings.datagramBytes`.
+//  I2. Every message to a member believed suspect or dead contains that accusation, so that the
+//      member can refute it at once (Lifeguard's buddy system does this for pings only).
 
 import assert from "node:assert";
 import type { NodeId, NodeTimers, Runtime } from "../runtime.ts";
@@ -21,6 +21,7 @@ interface OutboxParts {
   readonly self: NodeId;
   /** A hash of the cluster's name. */
   readonly cluster: number;
+  /** The id of this process, which changes with every restart. */
   readonly boot: number;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
 }
@@ -53,8 +54,8 @@ export class Outbox {
   }
 
   /**
-   * Sends at least one item in as few datagrams as possible. The first begins with `heads.first`,
-   * all further ones with `heads.others`.
+   * Sends one or more items in as few datagrams as possible. The first datagram begins with
+   * `heads.first`, and each further datagram with `heads.others`.
    */
   tellMany(to: NodeId, heads: ListHeads, items: Iterable<Uint8Array>): void {
     const { datagramBytes } = this.#parts.settings;
@@ -72,7 +73,7 @@ export class Outbox {
     this.#send(to, parts);
   }
 
-  /** Gossips a rumour to all members. It replaces an older one of the same name. */
+  /** Gossips a rumour to all members. It replaces any queued rumour with the same name. */
   spread(name: string, rumour: Uint8Array, onDone?: () => void): void {
     if (this.#isStopped) return;
     const { settings, runtime, timers } = this.#parts;
@@ -81,7 +82,7 @@ export class Outbox {
       runtime.probes.mark("membership dropped rumours");
       this.#queue.prune(settings.queueMax);
     }
-    // A random delay keeps members from gossiping in step.
+    // A random delay keeps members from gossiping in lockstep.
     const delayMs = runtime.random.nextDouble() * settings.gossipIntervalMs;
     this.#cancelRound ??= timers.after(delayMs, () => this.#round());
   }
@@ -127,12 +128,12 @@ export class Outbox {
     const { send, cluster, boot, list, self, settings } = this.#parts;
     const incarnation = list.get(self)!.incarnation;
     const datagram = encodeDatagram({ cluster, boot, incarnation }, parts);
-    assert(datagram.length <= settings.datagramBytes, "I1: a datagram fits");
+    assert(datagram.length <= settings.datagramBytes, "I1: the datagram exceeds datagramBytes");
     send(to, datagram);
   }
 }
 
-/** The parts at the beginning of each datagram of a list. */
+/** The header parts of the datagrams that carry a list. */
 interface ListHeads {
   readonly first: readonly Uint8Array[];
   readonly others: readonly Uint8Array[];

@@ -55,6 +55,6 @@ export class IntervalWindow {
 export function normalPhi(elapsed: number, mean: number, deviation: number): number {
   const y = (elapsed - mean) / deviation;
   const e = Math.exp(-y * (1.5976 + 0.070566 * y * y));
-  // Each formula is exact where the other loses precision.
+  // The two forms are equivalent; each is accurate in the range where the other loses precision.
   return -Math.log10(elapsed > mean ? e / (1 + e) : 1 - 1 / (1 + e));
 }

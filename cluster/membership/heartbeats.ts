@@ -1,16 +1,16 @@
-// Heartbeats by gossip, and failure detection by phi accrual, instead of probes (van Renesse,
+// Gossiped heartbeats with phi accrual failure detection, as an alternative to probes (van Renesse,
 // Minsky, Hayden, "A gossip-style failure detection service", 1998; Cassandra's Gossiper).
 //
-// Steps of a round, each probe interval:
+// Steps of a round, which runs once per probe interval:
 //  1. This node increments its own heartbeat.
-//  2. It sends all known heartbeats to a random member that is up, and with some probability to one
-//     that is silent. The receiver returns newer heartbeats, and asks for members that it does not
-//     know.
-//  3. A member whose heartbeat is overdue (phi-accrual.ts) counts as down on this node only: the
-//     verdict is not gossiped, and the next heartbeat revokes it.
+//  2. It sends all known heartbeats to a random member that is up, and with some probability to a
+//     silent member (see step 3). The receiver returns any newer heartbeats, and requests the state
+//     of unknown members.
+//  3. A member whose heartbeat is overdue (phi-accrual.ts) is marked silent. It counts as down on
+//     this node only: the verdict is not gossiped, and the next heartbeat revokes it.
 //
 // Invariants:
-//  I1. After a stall of this process there are no verdicts for a while.
+//  I1. After a stall of this process, no member is marked silent for `phiPauseIntervals`.
 
 import type { NodeId } from "../runtime.ts";
 import type { Member } from "./member.ts";
@@ -18,14 +18,17 @@ import type { MemberContext } from "./member-context.ts";
 import { type Beat, encodePart, HEAD_BYTES_MAX, type PartOf } from "./member-messages.ts";
 import { ExponentialArrivals, type HeartbeatArrivals, NormalArrivals } from "./phi-accrual.ts";
 
-/** Longer intervals are outages and ignored. The first heartbeat counts as one of this length. */
+/**
+ * In probe intervals. Longer gaps between heartbeats count as outages and are ignored. The first
+ * heartbeat counts as a gap of this length.
+ */
 const LONGEST_INTERVALS = 2;
 /** Akka's settings for the normal model, for an interval of one second. */
 const NORMAL_DEVIATION_MIN_INTERVALS = 0.1;
 const NORMAL_PAUSE_INTERVALS = 3;
-/** The bytes of kind, flag and count. */
+/** The bytes reserved for the kind, flag and count of a heartbeat message. */
 const BEATS_HEAD_BYTES = 8;
-/** The limit of unknown members per request, so that the answers do not cause a burst. */
+/** The maximum number of unknown members per request, so that the responses cause no burst. */
 const WANTED_MAX = 16;
 
 export class Heartbeats {
@@ -50,7 +53,7 @@ export class Heartbeats {
     this.#cancelRound?.();
   }
 
-  /** Notes a sign of life that is not a heartbeat. */
+  /** Records a new incarnation as a sign of life, and resets the member's heartbeat counter. */
   heard(member: Member): void {
     member.heartbeat = 0;
     member.arrivals ??= this.#arrivals();
@@ -120,7 +123,7 @@ export class Heartbeats {
     this.#onUp(node, !isSilent);
   }
 
-  /** The heartbeats of all members that are neither dead nor left. */
+  /** Yields the heartbeats of all members that have neither died nor left. */
   *#all(): Generator<Beat> {
     for (const member of this.#context.list.all()) if (!member.isGone) yield member;
   }

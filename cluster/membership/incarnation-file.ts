@@ -1,16 +1,17 @@
-// The incarnation of this node, which grows across restarts. If it started again at 1, the node's
-// messages about itself would lose against older ones (memberlist issue 311).
+// Persists this node's incarnation number, which grows across restarts. If it restarted at 1, older
+// messages about the node would override its new messages (memberlist issue 311).
 //
-// A small file has a number above all used incarnations. A start uses that number and writes one
-// that is 65,536 higher, so that refutations in between need no write.
+// A small file holds the end of a lease: a number above all incarnations used so far. On startup
+// the node uses that number and writes a lease that ends 65,536 higher, so that refutations within
+// the lease need no write.
 //
-//   file := "rbIN" format node-hash (0) lease checksum     little-endian, 28 bytes
+//   file := "rbIN" format node-hash padding lease-end checksum     little-endian, 28 bytes
 //
 // Invariants:
-//  I1. A start on the same disk begins above all incarnations reserved before.
+//  I1. After a restart on the same disk, the node begins above all incarnations reserved before.
 //
-// After a lost disk or a failed write of the lease, the node begins too low: members that remember
-// a higher incarnation reply with it, and the node goes above it (beliefs.ts).
+// After a disk loss or a failed write of the lease, the node begins too low. Members that have a
+// higher incarnation for it reply with that number, and the node moves above it (beliefs.ts).
 
 import path from "node:path";
 import { EngineError, ioError, unknownFormat } from "../../engines/errors.ts";
@@ -46,7 +47,7 @@ export class IncarnationFile {
     this.#leaseEnd = this.#extend(this.first);
   }
 
-  /** Must precede the use of an incarnation. False if the lease could not be written. */
+  /** Must be called before an incarnation is used. Returns false if the lease cannot be written. */
   reserve(incarnation: number): boolean {
     if (incarnation < this.#leaseEnd) return true;
     try {
@@ -72,7 +73,7 @@ export class IncarnationFile {
       makeFolder(files, dir);
       replaceFile(files, dir, NAME, bytes);
     } catch (error) {
-      throw ioError(error, "cannot write the incarnation", path.join(dir, NAME));
+      throw ioError(error, "cannot write the incarnation file", path.join(dir, NAME));
     }
     return leaseEnd;
   }
@@ -85,7 +86,7 @@ export class IncarnationFile {
       if (!files.existsSync(file)) return 1;
       bytes = files.readFileSync(file);
     } catch (error) {
-      throw ioError(error, "cannot read the incarnation", file);
+      throw ioError(error, "cannot read the incarnation file", file);
     }
     if (bytes.length !== FILE_BYTES) return 1;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

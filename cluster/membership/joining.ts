@@ -1,14 +1,15 @@
-// Admission to the cluster. A new process asks the seeds until one admits it. The seed compares the
-// name of the cluster, the clock and the detector, and checks whether another process has the same
-// name. Both sides report a refusal, with its reason and cure.
+// Admission to the cluster. A new process sends join requests to the seeds until one admits it. The
+// seed compares the cluster name, the clock and the failure detector, and checks whether another
+// process has the same node name. Both sides report a refusal, with its reason and a fix.
 //
-// Steps for a name that is taken by another process:
-//  1. The member with this name gets a ping. The answer identifies its process.
-//  2. If the known process answers, the newcomer is refused. If the newcomer answers, or nobody, it
-//     is the same node after a restart, and is admitted.
+// If another process already has the name:
+//  1. The seed pings the member with that name. The ack identifies the responding process.
+//  2. If the known process responds, the joining process is refused. If the joining process
+//     responds, or the ping times out, the node has simply restarted, and is admitted.
 //
-// Two processes with one name may still be admitted in two halves of a partitioned cluster. They
-// notice each other's claims (`Rivals`), and the one that started later gives up.
+// Two processes with the same name may still be admitted on the two sides of a network partition.
+// They later detect each other's alive messages (`DuplicateDetector`), and the process that started
+// later stops.
 
 import type { NodeId } from "../runtime.ts";
 import type { Beliefs } from "./beliefs.ts";
@@ -24,7 +25,7 @@ import type { PushPull } from "./push-pull.ts";
 
 type Reason = PartOf<"refused">["reason"];
 
-/** The number of seeds asked at a time. */
+/** The number of seeds contacted per attempt. */
 const SEEDS_AT_A_TIME = 3;
 /** The shortest time between two refusals of the same foreign node. */
 const STRANGER_EVERY_MS = 10_000;
@@ -37,14 +38,14 @@ interface JoiningParts {
   readonly cluster: string;
   readonly seeds: readonly NodeId[];
   readonly detector: Detector;
-  /** Called when this process must not take part. */
+  /** Called when this process must stop, because another process has its name. */
   readonly onBanned: () => void;
 }
 
 /** A pending check whether the process that has a name is still alive. */
 interface Challenge {
   readonly node: NodeId;
-  /** `known` is the process that has the name, `boot` the one that wants to join. */
+  /** The boot id of the process that holds the name; `boot` is that of the joining process. */
   readonly known: number;
   readonly boot: number;
   readonly admit: () => void;
@@ -57,7 +58,7 @@ export class Joining {
   readonly #challenges = new Map<number, Challenge>();
   readonly #strangers = new Map<NodeId, number>();
   #isJoined = false;
-  /** The number of members in the last welcome; 0 when this node knows as many. */
+  /** The member count in the last welcome; reset to 0 once this node sees that many members up. */
   #members = 0;
   #nextSeed = 0;
   #asked = 0;
@@ -83,7 +84,7 @@ export class Joining {
     return this.#isJoined;
   }
 
-  /** Answers a request to join. `admit` is called when it is accepted, now or later. */
+  /** Handles a join request. `admit` is called if it is accepted, either now or later. */
   takeJoin(from: NodeId, boot: number, part: PartOf<"join">, admit: () => void): void {
     const { context, detector, cluster } = this.#parts;
     const isTrusting = context.runtime.probes.isPlanted("foreign-taken");
@@ -98,7 +99,7 @@ export class Joining {
     }
   }
 
-  /** Whether the answer belongs to a ping of this class. */
+  /** Handles an ack. Returns false if it does not answer a ping sent by this class. */
   takeAck(number: number, boot: number): boolean {
     const challenge = this.#challenges.get(number);
     if (challenge === undefined) return false;
@@ -109,7 +110,7 @@ export class Joining {
     return true;
   }
 
-  /** False when this node rejects the member that admits it. */
+  /** Handles a welcome. Returns false if the sender's clock is too far from this node's clock. */
   takeWelcome(from: NodeId, { wallMs, members }: PartOf<"welcome">): boolean {
     if (!this.#isInTime(wallMs)) {
       this.#tellRefusal(this.#parts.context.self, from, "clock", wallMs);
@@ -127,7 +128,7 @@ export class Joining {
     if (reason === "duplicate") onBanned();
   }
 
-  /** Handles a datagram of another cluster, in which only refusals count. */
+  /** Handles a datagram from another cluster: processes a refusal, and refuses anything else. */
   takeForeign(from: NodeId, { boot, parts }: Datagram): void {
     for (const part of parts) {
       if (part.kind !== "refused") continue;
@@ -142,7 +143,7 @@ export class Joining {
     this.#refuse(from, boot, "cluster", join?.cluster);
   }
 
-  /** Another process with this node's name has a higher incarnation. */
+  /** Handles an alive message from another process that has this node's name. */
   takeRival(boot: number): void {
     const { context, onBanned } = this.#parts;
     if (!this.#rivals.claim(boot)) return;
@@ -154,17 +155,17 @@ export class Joining {
   #ask(): void {
     const { context, cluster, detector, beliefs } = this.#parts;
     const { settings, timers, outbox, list } = context;
-    // Reached once is enough: members may die later.
+    // Reaching the expected count once is enough, since members may die later.
     if (this.#membersUp() >= this.#members) this.#members = 0;
     const isLacking = !this.#isJoined || this.#members > 0;
-    // Asks again when the list of members is incomplete, or a seed is unknown to this node.
+    // Contact all seeds while the member list is incomplete, and afterwards only unknown seeds.
     const seeds = this.#otherSeeds().filter((it) => isLacking || list.get(it) === undefined);
     const wallMs = this.#wallMs();
     const part = encodePart({ kind: "join", cluster, wallMs, detector });
     for (let i = 0; i < Math.min(SEEDS_AT_A_TIME, seeds.length); i++) {
       outbox.tell(seeds[this.#nextSeed++ % seeds.length]!, part, encodeAlive(beliefs.self));
     }
-    // The delay doubles up to a limit; an unknown seed may start at any time.
+    // Back off exponentially, but never stop: an unknown seed may start at any time.
     const doublings = isLacking ? this.#asked++ : Number.POSITIVE_INFINITY;
     const backOffMs = settings.probeIntervalMs * 2 ** doublings;
     const delayMs = Math.min(backOffMs, settings.reconnectIntervalMs);
@@ -223,7 +224,7 @@ export class Joining {
     return Math.max(0, Math.floor(this.#parts.context.runtime.clock.wallMs()));
   }
 
-  /** `theirs` is the other side's value of the setting that differs. */
+  /** Emits a refusal event. `remoteValue` is the other side's value of the setting that differs. */
   #tellRefusal(node: NodeId, by: NodeId, reason: Reason, theirs?: string | number): void {
     const { onEvent, runtime } = this.#parts.context;
     const message = `${node} was refused by ${by}: ${this.#explain(reason, theirs)}`;
@@ -234,32 +235,39 @@ export class Joining {
     const { context, cluster } = this.#parts;
     switch (reason) {
       case "cluster": {
-        const other = theirs === undefined ? "another cluster" : `the cluster "${theirs}"`;
-        const cure = "give both the same name, or take that node out of the seeds";
-        return `this node is of the cluster "${cluster}", the other of ${other}: ${cure}`;
+        const other = theirs === undefined ? "another cluster" : `cluster "${theirs}"`;
+        const cure =
+          "use the same cluster name on both nodes, or remove the other node from the seeds";
+        return (
+          `this node belongs to cluster "${cluster}", but the other ` +
+          `node belongs to ${other}; ${cure}`
+        );
       }
       case "clock": {
         const aheadMs = Number(theirs) - this.#wallMs();
         const where = aheadMs > 0 ? "ahead of" : "behind";
         const { clockApartMaxMs } = context.settings;
         return (
-          `the clock of the other is ${Math.abs(aheadMs)} ms ${where} the one here, and ` +
-          `${clockApartMaxMs} ms are allowed: set the clock of whichever is wrong`
+          `the other node's clock is ${Math.abs(aheadMs)} ms ${where} this node's clock, and ` +
+          `the limit is ${clockApartMaxMs} ms; correct the clock that is wrong`
         );
       }
       case "detector":
-        return "one detects failures by swim, the other by phi: choose one for all nodes";
+        return (
+          "one node uses the swim failure detector and the other uses phi; use the same " +
+          "detector on all nodes"
+        );
       case "duplicate":
-        return "another process has that name: give each node a name of its own";
+        return "another process is already using this node name; use a unique name for each node";
     }
   }
 }
 
-// Other processes that claim this node's name. Messages of an earlier process of this node are
-// overridden once or twice and never return. A process that repeatedly exceeds our latest
-// incarnation must be alive.
+// Detects another live process that uses this node's name. Leftover messages from an earlier
+// process of this node are overridden once or twice and never return. A process that repeatedly
+// exceeds our latest incarnation must be alive.
 
-/** A rival that exceeds our incarnation this many times must be alive. */
+/** A process that exceeds our incarnation this many times must be alive. */
 const CLAIMS_OF_THE_LIVING = 3;
 /** The table of claims is cleared at this size. */
 const RIVALS_MAX = 64;
@@ -267,7 +275,7 @@ const RIVALS_MAX = 64;
 class Rivals {
   readonly #claims = new Map<number, number>();
 
-  /** Counts a claim that this node must override. True when that process must be alive. */
+  /** Counts an alive message from process `boot`. Returns true if that process must be alive. */
   claim(boot: number): boolean {
     const claims = (this.#claims.get(boot) ?? 0) + 1;
     if (this.#claims.size >= RIVALS_MAX) this.#claims.clear();

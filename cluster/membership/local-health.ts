@@ -1,5 +1,5 @@
-// The health of this process. A process that is slow, badly connected or stalled misses answers,
-// and would suspect members that are alive (Lifeguard L1).
+// The health of this process. A process that is slow, badly connected or stalled misses acks, and
+// would otherwise suspect members that are alive (Lifeguard's local health aware probe).
 
 import type { NodeClock, NodeTimers } from "../runtime.ts";
 
@@ -26,21 +26,21 @@ export class Awareness {
     this.#score = Math.min(Math.max(this.#score + delta, 0), this.#max - 1);
   }
 
-  /** Scales a time for a healthy node to the current score. */
+  /** Scales an interval meant for a healthy node by the current score. */
   scale(timeMs: number): number {
     return timeMs * (this.#score + 1);
   }
 }
 
-// Timers that notice stalls of this process: a long task on the event loop, a garbage collection, a
-// sleeping machine. After a stall, timeouts fire before answers that have already arrived are read,
-// so they prove nothing.
+// Timers that detect stalls of this process: a long task on the event loop, a garbage collection, a
+// suspended machine. After a stall, timeouts fire before the responses that have already arrived
+// are read, so these timeouts prove nothing.
 //
 // Invariants:
 //  I2. A timer that is late by more than the limit is recorded as a stall before its callback runs,
 //      so the callback can ignore the timeout.
 //
-// Downside: a stall is missed when no timer was due in it. The shortest timers are those of probes.
+// Downside: a stall is missed if no timer was due during it. The probe timers are the shortest.
 
 export interface StallWatchParts {
   readonly clock: NodeClock;
@@ -60,7 +60,7 @@ export class StallWatch implements NodeTimers {
     this.#parts = parts;
   }
 
-  /** The time at which the last stall was noticed. */
+  /** The time at which the last stall was detected. */
   get lastMs(): number {
     return this.#lastMs;
   }

@@ -1,5 +1,5 @@
-// Shared by the parts of membership: the list of members, timers that notice stalls, the outbox,
-// and the identity of this process.
+// The state shared by the membership components: the member list, timers that detect stalls, the
+// outbox, and the identity of this process.
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { MembershipEvent } from "./events.ts";
@@ -10,7 +10,7 @@ import type { SwimSettings } from "./settings.ts";
 
 export interface MemberContext {
   readonly self: NodeId;
-  /** The unique number of this process; a process that started later has a higher one. */
+  /** The boot id, unique to this process. A process that started later has a higher id. */
   readonly boot: number;
   readonly runtime: Pick<Runtime, "clock" | "random" | "probes">;
   readonly settings: SwimSettings;
@@ -20,7 +20,10 @@ export interface MemberContext {
   readonly awareness: Awareness;
   readonly outbox: Outbox;
   readonly onEvent: (event: MembershipEvent) => void;
-  /** Numbers pings, so that answers to other processes or earlier runs do not count. */
+  /**
+   * Returns the next ping number. Numbers start at random, so that acks meant for other processes
+   * or earlier runs do not match.
+   */
   readonly nextNumber: () => number;
 }
 
@@ -30,7 +33,7 @@ interface MemberSiteParts {
   send(to: NodeId, payload: Uint8Array): void;
 }
 
-/** The number of a process consists of its start time in milliseconds and a random part. */
+/** A boot id consists of the process's start time in milliseconds and a random part. */
 const BOOT_TIME_BOUND = 2 ** 40;
 const BOOT_CHANCE_BOUND = 2 ** 12;
 

@@ -1,8 +1,8 @@
-// The messages between members. A datagram has a head and one or more parts. Each part is
-// self-contained, so a list may lose some of its datagrams.
+// The messages between members. A datagram has a header and one or more parts. Each part is
+// self-contained, so a member list that spans several datagrams tolerates the loss of some.
 //
-// Downside: every entry of a list has the number of its process, seven bytes that only matter after
-// a restart.
+// Downside: every entry of a member list carries its boot id (the id of the member's process),
+// seven bytes that only matter after a restart.
 
 import {
   bytes,
@@ -21,9 +21,9 @@ import {
 } from "../wire/description.ts";
 import { MEMBER_STATES, type Member } from "./member.ts";
 
-/** The limit for the metadata of a node. */
+/** The maximum size of a node's metadata. */
 export const META_BYTES_MAX = 128;
-/** An upper bound for the head of a datagram. */
+/** An upper bound for the size of a datagram's header. */
 export const HEAD_BYTES_MAX = 1 + 5 + 8 + 7;
 /** An exclusive limit for received incarnations, so that a node can always exceed them. */
 const INCARNATION_BOUND = 2 ** 48;
@@ -31,14 +31,10 @@ const INCARNATION_BOUND = 2 ** 48;
 const incarnation = checked(
   integer,
   (value) => value < INCARNATION_BOUND,
-  "an incarnation beyond 2^48",
+  "incarnation must be below 2^48",
 );
-const meta = checked(
-  bytes,
-  ({ length }) => length <= META_BYTES_MAX,
-  "a node that says too much of itself",
-);
-/** A node's description of itself; `boot` is the number of its process. */
+const meta = checked(bytes, ({ length }) => length <= META_BYTES_MAX, "node metadata is too long");
+/** The fields that a node publishes about itself; `boot` is the id of its process. */
 const itself = { incarnation, boot: integer, meta };
 const accusation = {
   node: nodeName,
@@ -47,13 +43,13 @@ const accusation = {
   by: nodeName,
 };
 
-const memberPart = oneOfKinds("a part", {
-  /** Asks for an `ack`. */
+const memberPart = oneOfKinds("a membership message", {
+  /** Requests an `ack`. */
   ping: [1, { number: integer }],
   /** Asks the receiver to ping `target`. */
   pingRequest: [2, { number: integer, target: nodeName }],
   ack: [3, { number: integer }],
-  /** The target of a ping request has not answered yet, but the sender is alive (Lifeguard L1). */
+  /** The target of a ping request has not responded yet, but the sender is alive (Lifeguard). */
   nack: [4, { number: integer }],
   /** A node's statement that it is alive. */
   alive: [5, { node: nodeName, ...itself }],
@@ -65,10 +61,13 @@ const memberPart = oneOfKinds("a part", {
     {
       cluster: nodeName,
       wallMs: integer,
-      detector: oneOfNames({ swim: 1, phi: 2 }, "no detector"),
+      detector: oneOfNames({ swim: 1, phi: 2 }, "unknown failure detector"),
     },
   ],
-  /** Admits a newcomer, in every datagram of its list. It asks again while members are missing. */
+  /**
+   * Admits a joining node; repeated in every datagram of the member list sent to it. The node
+   * requests the list again while it has fewer than `members` members.
+   */
   welcome: [9, { wallMs: integer, members: integer }],
   /** `boot` identifies the refused process; cluster and clock are those of the refusing node. */
   refused: [
@@ -77,27 +76,27 @@ const memberPart = oneOfKinds("a part", {
       boot: integer,
       reason: oneOfNames(
         { cluster: 1, clock: 2, duplicate: 3, detector: 4 },
-        "no reason to refuse",
+        "unknown refusal reason",
       ),
       cluster: nodeName,
       wallMs: integer,
     },
   ],
   /**
-   * Begins each datagram of a list of members. `request` asks for the receiver's list; `plain`
-   * continues a request or answers one; `welcome` goes to a newcomer, whose list contains no news
-   * for others.
+   * Begins each datagram of a member list. `request` also requests the receiver's list; `plain`
+   * continues a request or responds to one; `welcome` goes to a joining node, which need not gossip
+   * the entries because the other members have them.
    */
   exchange: [
     11,
-    { list: oneOfNames({ request: 1, plain: 2, welcome: 3 }, "a kind of list that there is not") },
+    { list: oneOfNames({ request: 1, plain: 2, welcome: 3 }, "unknown kind of member list") },
   ],
-  /** One entry of a list of members. */
+  /** One entry of a member list. */
   state: [
     12,
     {
       node: nodeName,
-      state: oneOfNames(MEMBER_STATES, "a state of a member that there is not"),
+      state: oneOfNames(MEMBER_STATES, "unknown member state"),
       ...itself,
     },
   ],
@@ -109,7 +108,7 @@ const memberPart = oneOfKinds("a part", {
       beats: list(record({ node: nodeName, incarnation, heartbeat: integer })),
     },
   ],
-  /** Asks for the state of these members. */
+  /** Requests the state of these members. */
   want: [14, { nodes: list(nodeName) }],
 });
 
@@ -119,13 +118,17 @@ export type Detector = PartOf<"join">["detector"];
 export type Beat = PartOf<"beats">["beats"][number];
 
 /** Each datagram begins with the version of this format. */
-const format = checked(integer, (version) => version === 1, "another format of membership");
+const format = checked(
+  integer,
+  (version) => version === 1,
+  "unsupported membership format version",
+);
 
 const head = {
   format,
   /** A hash of the cluster's name. */
-  cluster: checked(integer, (hash) => hash < 2 ** 32, "a hash of a cluster beyond 32 bits"),
-  /** The sender's process and incarnation, by which a receiver notices missed news. */
+  cluster: checked(integer, (hash) => hash < 2 ** 32, "cluster hash exceeds 32 bits"),
+  /** The sender's boot id and incarnation, from which a receiver detects missed updates. */
   boot: integer,
   incarnation,
 };
@@ -150,7 +153,7 @@ export function encodePart(part: Part): Uint8Array {
   return encodeAs(memberPart, part);
 }
 
-/** `encoded` has at least one part, made by `encodePart`. */
+/** Encodes a datagram. `encoded` holds at least one part, encoded by `encodePart`. */
 export function encodeDatagram(
   from: Omit<ValueOf<typeof datagramHead>, "format">,
   encoded: readonly Uint8Array[],
@@ -158,29 +161,32 @@ export function encodeDatagram(
   return encodeAs(datagramHead, { format: 1, ...from }, encoded);
 }
 
-/** Byte fields are views. @throws ClusterError CLUSTER_MESSAGE for a malformed datagram */
+/**
+ * Decodes a datagram; its byte fields are views into `payload`.
+ * @throws ClusterError CLUSTER_MESSAGE for a malformed datagram
+ */
 export function decodeDatagram(payload: Uint8Array): Datagram {
   return decodeAs(datagram, payload);
 }
 
-/** Repeats a member's statement that it is alive. */
+/** Encodes a member's statement that it is alive, in order to send or relay it. */
 export function encodeAlive(member: Omit<PartOf<"alive">, "kind">): Uint8Array {
   const { node, incarnation, boot, meta } = member;
   return encodePart({ kind: "alive", node, incarnation, boot, meta });
 }
 
-/** Says that a member is suspect, dead or has left. Another accuser confirms the suspicion. */
+/** Encodes that a member is suspect, dead or has left. A different `by` confirms a suspicion. */
 export function encodeAccusation(member: Member, by = member.accuser): Uint8Array {
   const { node, incarnation, state } = member;
   return encodePart({ kind: state === "suspect" ? "suspect" : "dead", node, incarnation, by });
 }
 
-/** The state of a member as this node believes it. */
+/** Encodes this node's view of a member's state. */
 export function encodeBelief(member: Member): Uint8Array {
   return member.state === "alive" ? encodeAlive(member) : encodeAccusation(member);
 }
 
-/** A member as an entry of a list. */
+/** Encodes a member as an entry of a member list. */
 export function encodeState({ node, state, incarnation, boot, meta }: Member): Uint8Array {
   return encodePart({ kind: "state", node, state, incarnation, boot, meta });
 }

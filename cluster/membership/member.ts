@@ -16,7 +16,7 @@ export interface MemberView {
   readonly node: NodeId;
   readonly state: MemberState;
   readonly incarnation: number;
-  /** The number of the member's process. */
+  /** The id of the member's process, which changes with every restart. */
   readonly boot: number;
   readonly meta: Uint8Array;
   /** When the state changed, by the monotonic clock. */
@@ -37,7 +37,7 @@ export class Member {
   /** Phi accrual only: counts the member's heartbeats within the incarnation. */
   heartbeat = 0;
   arrivals: HeartbeatArrivals | undefined = undefined;
-  /** Phi accrual only: this node's own verdict, which is not gossiped. */
+  /** Phi accrual only: the member's heartbeat is overdue on this node. This is not gossiped. */
   isSilent = false;
 
   constructor(node: NodeId, incarnation: number, boot: number, meta: Uint8Array, nowMs: number) {
@@ -67,8 +67,8 @@ export class Member {
 
 // All members that this node knows, including itself, and the order in which they are probed.
 //
-// Steps of `nextToProbe`: members are probed round robin. After each round, those that died long
-// ago are removed from the order, and it is shuffled (SWIM, section 4.3). New members get a random
+// `nextToProbe` returns the members in round-robin order. After each round, members that died long
+// ago are removed, and the order is shuffled (SWIM, section 4.3). New members get a random
 // position.
 //
 // Invariants:
@@ -80,7 +80,9 @@ interface MemberListParts {
   readonly random: RandomStream;
   /** Whether the member is removed from the order at the next round. */
   readonly isBygone: (member: Member) => boolean;
-  /** A planted bug: the order is never shuffled, and new members come last. */
+  /**
+   * A bug planted to test the simulator: the order is never shuffled, and new members come last.
+   */
   readonly keepsOrder: boolean;
 }
 
@@ -116,7 +118,7 @@ export class MemberList {
     this.#place(member);
   }
 
-  /** Puts a returned member back into the order, if it was removed. */
+  /** Puts a member that is alive again back into the probe order, if it was removed. */
   revive(member: Member): void {
     if (!this.#order.includes(member)) this.#place(member);
   }
@@ -137,7 +139,7 @@ export class MemberList {
     if (at >= 0) this.#order.splice(at, 1);
   }
 
-  /** Undefined when there is no member to probe. */
+  /** Returns the next member to probe, or undefined if there is none. */
   nextToProbe(): Member | undefined {
     for (let looks = this.#order.length; looks >= 0; looks--) {
       if (this.#next >= this.#order.length) this.#beginRound();
@@ -149,7 +151,7 @@ export class MemberList {
     return undefined;
   }
 
-  /** Up to `count` random other members that satisfy `isMeant`; none only if none exists. */
+  /** Returns up to `count` random other members that satisfy `filter`; at least one if any does. */
   draw(count: number, isMeant: (member: Member) => boolean): Member[] {
     const { random, self } = this.#parts;
     const order = this.#order;
@@ -200,8 +202,9 @@ function shuffle<Item>(items: Item[], random: RandomStream): void {
   }
 }
 
-// The time that a suspect has to refute (Lifeguard L2). It begins at the maximum, since the accuser
-// itself may be unhealthy, and shrinks to the minimum as others confirm the suspicion.
+// The time that a suspect has to refute (Lifeguard's local health aware suspicion). It begins at
+// the maximum, since the accuser itself may be unhealthy, and shrinks to the minimum as other
+// members confirm the suspicion.
 //
 // Invariants:
 //  I2. Each member confirms at most once, and the first accuser does not count.
@@ -223,7 +226,7 @@ export class Suspicion {
   readonly #confirmedBy: Set<NodeId>;
   #cancelTimer: () => void;
   #isExtended = false;
-  /** Whether the suspect got its last ping before it is declared dead (beliefs.ts). */
+  /** Whether the suspect has been sent its final ping before being declared dead (beliefs.ts). */
   wasWarned = false;
 
   constructor(parts: SuspicionParts) {
@@ -234,7 +237,7 @@ export class Suspicion {
     this.#cancelTimer = parts.timers.after(needed < 1 ? minMs : maxMs, parts.onTimeout);
   }
 
-  /** Counts a confirmation. False when it changes nothing (I2, I3). */
+  /** Counts a confirmation. Returns false if it changes nothing (I2, I3). */
   confirm(by: NodeId): boolean {
     const { span, clock, timers, onTimeout } = this.#parts;
     const confirmations = this.#confirmedBy.size - 1;

@@ -1,18 +1,20 @@
-// The members of the cluster, and which of them are up: SWIM with Lifeguard, or heartbeats with a
-// phi accrual detector. Its parts:
+// Tracks the members of the cluster, and which of them are up, using SWIM with Lifeguard, or
+// heartbeats with a phi accrual detector. The components:
 //
-//   beliefs.ts      the believed state of each member, and which message overrides it
-//   prober.ts       detects failures by probes       heartbeats.ts   the same by phi accrual
-//   gossip.ts       spreads news                     push-pull.ts    exchanges whole lists
+//   beliefs.ts      this node's view of each member, and which messages override it
+//   prober.ts       detects failures by probes
+//   heartbeats.ts   detects failures by phi accrual
+//   gossip.ts       spreads updates
+//   push-pull.ts    exchanges complete member lists
 //   joining.ts      admits members
 //
 // Invariants:
 //  I1. A malformed message changes nothing.
-//  I2. A process that was not admitted knows no members and gets no rumours.
-//  I3. Before `start` and after the end, messages are ignored and none are sent.
+//  I2. A process that has not been admitted has no other members in its list and gets no rumours.
+//  I3. Before `start` and after `stop`, messages are ignored and none are sent.
 //
-// Downside: members are not authenticated. A malicious one can have others declared dead, so every
-// process that can reach the port must be trusted.
+// Downside: members are not authenticated. A malicious member can have others declared dead, so
+// every process that can reach the port must be trusted.
 
 import assert from "node:assert";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -39,11 +41,11 @@ import { membershipSettings, type Profile, type SwimSettings } from "./settings.
 
 export interface MembershipParts {
   readonly runtime: Pick<Runtime, "nodeId" | "clock" | "timers" | "random" | "files" | "probes">;
-  /** Letters, digits and "._-", at most 64. Messages of other clusters are refused. */
+  /** The cluster's name: at most 64 letters, digits and "._-". Other clusters are refused. */
   readonly cluster: string;
-  /** The folder of a small file; created when it is missing. */
+  /** The folder of the incarnation file; created if it is missing. */
   readonly dir: string;
-  /** The nodes to ask first; may include this node. */
+  /** The nodes to contact first; may include this node. */
   readonly seeds: readonly NodeId[];
   /** Timings for a kind of network. Default: "lan". */
   readonly profile?: Profile;
@@ -52,7 +54,7 @@ export interface MembershipParts {
   /** Sends a datagram, which may be lost, duplicated or delayed. */
   send(to: NodeId, payload: Uint8Array): void;
   readonly onEvent: (event: MembershipEvent) => void;
-  /** Called when another process has this node's name, and this one has stopped. */
+  /** Called after this process has stopped because another process has its node name. */
   readonly onBanned?: () => void;
   /** The metadata of this node, at most 128 bytes. */
   readonly meta: () => Uint8Array;
@@ -60,12 +62,12 @@ export interface MembershipParts {
   readonly onMeta: (node: NodeId, meta: Uint8Array) => void;
 }
 
-/** Handled before admission; the other parts mention members that the process does not know. */
+/** The parts handled before admission. All other parts refer to members not yet known. */
 const FOR_OUTSIDERS = new Set<Part["kind"]>(["ping", "ack", "welcome", "refused", "exchange"]);
-/** A leaving node waits at most this many probe intervals until the others know. */
+/** A leaving node waits at most this many probe intervals for its departure to spread. */
 const LEAVE_INTERVALS = 5;
 
-/** Exists between `start` and the end. */
+/** The components that exist between `start` and `stop`. */
 interface Running {
   readonly context: MemberContext;
   readonly beliefs: Beliefs;
@@ -88,7 +90,7 @@ export class Membership implements Liveness {
 
   /** @throws ClusterError CLUSTER_SETTINGS */
   constructor(parts: MembershipParts) {
-    assert(NODE_NAME.test(parts.cluster), "a cluster's name is letters, digits and ._-");
+    assert(NODE_NAME.test(parts.cluster), "a cluster name must be letters, digits and ._-");
     this.#parts = parts;
     this.#settings = membershipSettings(parts.profile);
     this.#detector = parts.detector ?? "swim";
@@ -96,11 +98,11 @@ export class Membership implements Liveness {
   }
 
   /**
-   * Starts without waiting for other members; a `joined` event follows when one has answered. May
-   * be called once. Throws EngineError when the incarnation can be neither read nor written.
+   * Starts without waiting for other members; a `joined` event follows when a member has responded.
+   * May be called once. Throws EngineError when the incarnation can be neither read nor written.
    */
   async start(): Promise<void> {
-    assert(!this.#wasStarted, "it starts once");
+    assert(!this.#wasStarted, "membership has already been started");
     this.#wasStarted = true;
     const running = this.#open();
     this.#running = running;
@@ -122,7 +124,7 @@ export class Membership implements Liveness {
     running?.context.outbox.stop();
   }
 
-  /** Gossips that this node leaves, waits for the news to spread if others remain, and stops. */
+  /** Gossips that this node is leaving, waits for that to spread if others are up, and stops. */
   leave(): Promise<void> {
     const running = this.#running;
     return new Promise((resolve) => {
@@ -144,7 +146,7 @@ export class Membership implements Liveness {
     });
   }
 
-  /** True for this node while it takes part, and for suspects until they time out. */
+  /** True for this node while it is running, and for suspects until they time out. */
   isUp(node: NodeId): boolean {
     return this.#running?.context.list.get(node)?.isUp === true;
   }
@@ -153,7 +155,7 @@ export class Membership implements Liveness {
     this.#listeners.push(listener);
   }
 
-  /** All known members, including this node; none before `start` and after the end. */
+  /** Returns all known members, including this node; empty before `start` and after `stop`. */
   members(): readonly MemberView[] {
     return [...(this.#running?.context.list.all() ?? [])].map((member) => member.view());
   }
@@ -244,7 +246,7 @@ export class Membership implements Liveness {
     }
   }
 
-  /** Answers a ping. A member with an unknown process or incarnation is asked for its state. */
+  /** Acknowledges a ping, and requests the sender's state if its boot id or incarnation is new. */
   #answerPing({ context }: Running, from: NodeId, datagram: Datagram, number: number): void {
     const ack = encodePart({ kind: "ack", number });
     const known = context.list.get(from);
@@ -255,7 +257,7 @@ export class Membership implements Liveness {
 
   #meta(): Uint8Array {
     const meta = this.#parts.meta();
-    assert(meta.length <= META_BYTES_MAX, `a node says at most ${META_BYTES_MAX} bytes of itself`);
+    assert(meta.length <= META_BYTES_MAX, `node metadata must be at most ${META_BYTES_MAX} bytes`);
     return meta.slice();
   }
 
@@ -298,9 +300,10 @@ export class Membership implements Liveness {
     for (const listener of this.#listeners) listener(node, isUp);
     const running = this.#running;
     if (!this.#endLeave || !running || isUp) return;
-    // A member that is leaving gets no more gossip, but waits to hear that this node leaves.
+    // A member that is leaving too gets no more gossip, and may be waiting for this node. Notify it
+    // directly that this node is leaving.
     running.context.outbox.tell(node, encodeBelief(running.beliefs.self));
-    // That message may have completed this node's leave.
+    // If that member was the last one up, there is nothing left to wait for.
     if (isAlone(running)) this.#endLeave?.();
   }
 }

@@ -1,17 +1,17 @@
 // The phi accrual failure detector (Hayashibara et al., SRDS 2004): phi is -log10 of the
-// probability that the next heartbeat of a node is still to come, estimated from its earlier
-// intervals. There are two models of these intervals:
+// probability that a node's next heartbeat is still to come, estimated from its earlier intervals.
+// There are two models of these intervals:
 //
-//   exponential   Cassandra's: phi = t / mean * log10(e). Heartbeats that travel by gossip come
-//                 irregularly, and a tail is what they have.
-//   normal        Akka's, with a logistic curve in place of the integral. For heartbeats that a
-//                 node sends itself.
+//  - exponential, as in Cassandra: phi = t / mean * log10(e). It suits gossiped heartbeats, whose
+//    intervals are irregular and have a long tail.
+//  - normal, as in Akka, with a logistic curve in place of the integral. It suits heartbeats that a
+//    node sends directly.
 
 import { IntervalWindow, normalPhi } from "./heartbeat-intervals.ts";
 
 export interface HeartbeatArrivals {
   beat(nowMs: number): void;
-  /** 0 before the first heartbeat. */
+  /** Returns the suspicion level, which is 0 before the first heartbeat. */
   phi(nowMs: number): number;
 }
 

@@ -1,13 +1,13 @@
-// The nodes of the ring that are up, for the requests of this node, as membership believes. The
-// metadata of a member is the epoch of the ring that it uses.
+// Reports which nodes of the ring are up, according to membership, for routing this node's
+// requests. Each member's metadata is the epoch of the ring that it uses.
 //
-// Steps for a node of the ring that membership has not met:
-//  1. It counts as up at first: a node that has just started knows no members, and would refuse
-//     every request.
-//  2. After `MEETING_INTERVALS` it counts as down.
+// A node of the ring that membership has not discovered yet is treated as follows:
+//  1. It counts as up at first. Otherwise a node that has just started, and so has an empty member
+//     list, would refuse every request.
+//  2. After `DISCOVERY_INTERVALS` it counts as down.
 //
-// A node gives up for good when another process has its name. A new node also gives up when it was
-// refused and no member admits it within `PATIENCE_MS`.
+// A node stops permanently if another process has its name. A new node also stops if it was refused
+// and no other member admits it within `ADMISSION_TIMEOUT_MS`.
 
 import { ClusterError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
@@ -17,21 +17,21 @@ import type { Liveness, MembershipEvent } from "./events.ts";
 import { Membership, type MembershipParts } from "./membership.ts";
 import { membershipSettings } from "./settings.ts";
 
-/** The time that a node has to meet the others, in probe intervals. */
+/** The time allowed for discovering the other nodes, in probe intervals. */
 const MEETING_INTERVALS = 10;
 
 /** The time that a refused new node waits to be admitted by another member. */
 const PATIENCE_MS = 1000;
 
 export interface PresenceParts extends Omit<MembershipParts, "meta" | "onMeta" | "seeds"> {
-  /** The nodes to ask first, in addition to those of the ring. */
+  /** The nodes to contact first, in addition to the nodes of the ring. */
   readonly seeds: readonly NodeId[];
   /** The nodes of the current ring. */
   readonly nodes: () => readonly NodeId[];
   readonly epoch: () => number;
-  /** Called when a member says which epoch it uses. */
+  /** Called when a member reports which epoch it uses. */
   readonly onEpoch: (node: NodeId, epoch: number) => void;
-  /** Called when this node must not take part. */
+  /** Called when the cluster has refused this node, which must then stop. */
   readonly onBarred: (error: ClusterError) => void;
 }
 
@@ -39,7 +39,7 @@ export class Presence implements Liveness {
   readonly #parts: PresenceParts;
   readonly #membership: Membership;
   readonly #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
-  /** Hot path: every request asks, and usually this set is empty. */
+  /** The nodes that are down. Every request checks this set, which is usually empty. */
   readonly #down = new Set<NodeId>();
   readonly #joined = Promise.withResolvers<void>();
   #isJoined = false;
@@ -86,12 +86,12 @@ export class Presence implements Liveness {
     this.#stopWaiting?.();
     this.#joined.promise.catch(() => {});
     this.#joined.reject(
-      new ClusterError("CLUSTER_CLOSED", "the node was stopped before it was in"),
+      new ClusterError("CLUSTER_CLOSED", "the node was stopped before it had joined the cluster"),
     );
     this.#membership.stop();
   }
 
-  /** Tells the others that this node leaves for good, or for long. */
+  /** Notifies the other members that this node is leaving, permanently or for a long time. */
   async leave(): Promise<void> {
     this.#stopLooking?.();
     await this.#membership.leave();
@@ -155,7 +155,7 @@ function metaOf(epoch: number): Uint8Array {
   return encodeAs(integer, epoch);
 }
 
-/** Undefined for metadata of another version. */
+/** Decodes a member's epoch. Returns undefined for metadata in an unknown format. */
 function epochOf(meta: Uint8Array): number | undefined {
   try {
     return new ByteReader(meta, 0, (_at, what) => new RangeError(what)).number();

@@ -1,17 +1,17 @@
-// The failure detector of SWIM: members are probed one after the other, and one that does not
-// answer becomes suspect.
+// The failure detector of SWIM: members are probed one after another, and a member that does not
+// respond becomes suspect.
 //
-// Steps of a probe (SWIM, section 4.1; Lifeguard L1):
-//  1. The next member of the round robin is sent a ping.
-//  2. Without an answer within the timeout, other members are asked to ping it. If they get no
-//     answer either, they send a nack shortly before the probe ends.
-//  3. Without any answer by the end of the interval, the member becomes suspect. Each missing nack
-//     worsens this node's health score; an answer improves it.
+// Steps of a probe (SWIM, section 4.1, with Lifeguard's local health aware probe):
+//  1. The next member in round-robin order is sent a ping.
+//  2. If no ack arrives within the timeout, other members are asked to ping it. If they get no ack
+//     either, they send a nack shortly before the probe ends.
+//  3. If no ack has arrived by the end of the interval, the member becomes suspect. Each missing
+//     nack worsens this node's health score; an ack improves it.
 //  4. The next probe begins; a worse health score delays it.
 //
 // Invariants:
 //  I1. One probe runs at a time.
-//  I2. A probe during which this process stalled has no result, since answers may be unread.
+//  I2. A probe during which this process stalled is discarded, since acks may be waiting unread.
 
 import type { NodeId } from "../runtime.ts";
 import type { Beliefs } from "./beliefs.ts";
@@ -19,10 +19,10 @@ import type { Member } from "./member.ts";
 import type { MemberContext } from "./member-context.ts";
 import { encodePart } from "./member-messages.ts";
 
-/** Marks a probe without an answer of any kind. */
+/** The label under which the simulator counts probes that got no ack, direct or indirect. */
 export const UNANSWERED = "membership got no answer to a probe";
 
-/** A nack is sent after this share of the timeout, to arrive before the probe ends. */
+/** A nack is sent after this fraction of the timeout, so that it arrives before the probe ends. */
 const NACK_SHARE = 0.8;
 
 interface Probe {
@@ -57,7 +57,7 @@ export class Prober {
 
   start(): void {
     const { timers, runtime, settings } = this.#context;
-    // A random delay keeps members from probing in step.
+    // A random delay keeps members from probing in lockstep.
     const delayMs = runtime.random.nextDouble() * settings.probeIntervalMs;
     this.#cancelTick = timers.after(delayMs, () => this.#tick());
   }
@@ -69,7 +69,7 @@ export class Prober {
     this.#errands.clear();
   }
 
-  /** False when the answer belongs to no ping of this class. */
+  /** Handles an ack. Returns false if it does not answer a ping sent by this class. */
   takeAck(number: number): boolean {
     const probe = this.#probe;
     if (probe?.number === number) {

@@ -1,16 +1,16 @@
-// Periodic exchange of the whole list with a random member, for news that gossip has missed. Dead
-// members are also contacted periodically: otherwise the two halves of a partitioned cluster would
-// never merge again.
+// Periodically exchanges the complete member list with a random member, to deliver updates that
+// gossip has missed. Dead members are also contacted periodically: otherwise the two sides of a
+// network partition would never merge again.
 //
 // Steps every `reconnectIntervalMs`:
-//  1. Members that were dead or left for `reapMs` are forgotten. Under phi accrual, a member that
-//     was silent for as long is first declared dead to all; otherwise the lists of others would
-//     bring it back.
-//  2. A few dead members, in turn, get a ping. It contains the accusation (gossip.ts), so that a
-//     member that is alive refutes it; then both exchange their lists.
+//  1. Members that died or left `reapMs` ago are removed. Under phi accrual, a member that has been
+//     silent for that long is first declared dead to all members; otherwise their lists would bring
+//     it back.
+//  2. A few dead members, in rotation, are sent a ping. It contains the accusation (gossip.ts), so
+//     a member that is alive refutes it; the two nodes then exchange their lists.
 //
-// Downside: lists are sent whole. Digests would save most of it, but a list of 1,000 members is
-// only 40 KB, and the interval grows with the logarithm of their number.
+// Downside: lists are sent in full. Digests would save most of the traffic, but a list of 1,000
+// members is only 40 KB, and the interval grows with the logarithm of the member count.
 
 import type { NodeId } from "../runtime.ts";
 import type { Beliefs } from "./beliefs.ts";
@@ -63,13 +63,13 @@ export class PushPull {
     this.#context.outbox.tellMany(to, { first: head, others: head }, this.#states());
   }
 
-  /** Sends the list to a newcomer. Any datagram may arrive first, so each one admits it. */
+  /** Sends the list to a joining node. Any datagram may arrive first, so each has the welcome. */
   welcome(to: NodeId, part: Uint8Array): void {
     const head = [headOf("welcome"), part];
     this.#context.outbox.tellMany(to, { first: head, others: head }, this.#states());
   }
 
-  /** Exchanges lists with a returned member, as it may know of others that are back. */
+  /** Exchanges lists with a member that is alive again, as it may list others that are back too. */
   reunite(member: Member): void {
     const { runtime, settings } = this.#context;
     const nowMs = runtime.clock.nowMs();
@@ -84,9 +84,10 @@ export class PushPull {
   }
 
   /**
-   * Waits for a share of the interval, which is recomputed at the end, as members may have joined.
-   * @param share of the interval
-   * @param waitedMs time that has already passed
+   * Schedules the next exchange. The interval is recomputed when the timer fires, because members
+   * may have joined.
+   * @param fraction the fraction of the interval to wait
+   * @param waitedMs the time that has already passed
    */
   #await(share: number, waitedMs = 0): void {
     const { settings, list, timers } = this.#context;

@@ -1,4 +1,4 @@
-// The timings of membership. The three profiles are those of memberlist for a LAN, a WAN and a
+// The timings of membership. The three profiles are memberlist's profiles for a LAN, a WAN and a
 // single machine; settings that memberlist does not have are marked.
 
 import { ClusterError } from "../errors.ts";
@@ -6,7 +6,9 @@ import { ClusterError } from "../errors.ts";
 export interface SwimSettings {
   /** The time between probes on a healthy node, and between heartbeats. */
   readonly probeIntervalMs: number;
-  /** After this time without an answer, other members are asked to ping. Less than the interval. */
+  /**
+   * The wait for an ack before other members are asked to ping. Must be below the probe interval.
+   */
   readonly probeTimeoutMs: number;
   /** The number of other members that are asked to ping. */
   readonly indirectChecks: number;
@@ -19,31 +21,38 @@ export interface SwimSettings {
   readonly suspicionMult: number;
   /** A suspicion without confirmations lasts this many times the minimum. */
   readonly suspicionMaxMult: number;
-  /** The time between exchanges of whole lists. It grows with more than 32 members. */
+  /** The time between exchanges of complete member lists. It grows above 32 members. */
   readonly pushPullIntervalMs: number;
-  /** A member that died less than this ago still gets gossip, so that it can refute. */
+  /** A dead member still gets gossip for this long, so that it can refute its death. */
   readonly gossipToTheDeadMs: number;
   /** Exclusive limit of the health score. */
   readonly awarenessMax: number;
-  /** The time between pings to dead members (ours: memberlist never contacts them again). */
+  /**
+   * The time between pings to dead members (not in memberlist, which never contacts them again).
+   */
   readonly reconnectIntervalMs: number;
-  /** A member is forgotten when it has been dead or left for this long (as in Serf). */
+  /** A member is removed this long after it died or left (as in Serf). */
   readonly reapMs: number;
-  /** A timer that is late by this share of the probe interval counts as a stall (ours). */
+  /** A timer that is late by this fraction of the probe interval is a stall (not in memberlist). */
   readonly stallShare: number;
-  /** A node may not join if the wall clocks differ by more than this (ours). */
+  /** A node may not join if the wall clocks differ by more than this (not in memberlist). */
   readonly clockApartMaxMs: number;
   /** The maximum length of a datagram. */
   readonly datagramBytes: number;
   /** The maximum number of queued rumours; those sent most often are dropped first. */
   readonly queueMax: number;
-  /** A member counts as down above this phi; 8 means one mistake in 10^8, if the model holds. */
+  /**
+   * A member counts as down above this phi; 8 means one false alarm in 10^8, if the model holds.
+   */
   readonly phiThreshold: number;
   /** The distribution of the intervals between heartbeats: as in Cassandra, or as in Akka. */
   readonly phiModel: "exponential" | "normal";
   /** The number of heartbeats remembered per node. */
   readonly phiWindow: number;
-  /** The time without verdicts after a stall of this node, in probe intervals (as in Cassandra). */
+  /**
+   * After a stall of this node, failure detection pauses for this many probe intervals (as in
+   * Cassandra).
+   */
   readonly phiPauseIntervals: number;
 }
 
@@ -112,22 +121,25 @@ export function membershipSettings(profile: Profile = "lan"): SwimSettings {
   const settings = typeof profile === "string" ? PROFILES[profile] : { ...LAN, ...profile };
   for (const [name, value] of Object.entries(settings)) {
     if (typeof value !== "number") continue;
-    if (!(value > 0)) refuse(`${name} is ${value}: it must be above 0`);
+    if (!(value > 0)) refuse(`${name} must be greater than 0, got ${value}`);
   }
   const { probeIntervalMs, probeTimeoutMs, datagramBytes, stallShare, phiModel } = settings;
   if (probeTimeoutMs >= probeIntervalMs) {
-    refuse(`probeTimeoutMs is ${probeTimeoutMs}: it must be below probeIntervalMs`);
+    refuse(`probeTimeoutMs must be less than probeIntervalMs, got ${probeTimeoutMs}`);
   }
-  // A stall that hides the answer to a ping must be noticed before the probe ends.
+  // A stall that delays the ack of a ping must be detected before the probe ends.
   const stallShareMax = 1 - probeTimeoutMs / probeIntervalMs;
   if (stallShare >= stallShareMax) {
-    refuse(`stallShare is ${stallShare}: with these times it must be below ${stallShareMax}`);
+    refuse(
+      `stallShare must be less than ${stallShareMax} (1 - ` +
+        `probeTimeoutMs / probeIntervalMs), got ${stallShare}`,
+    );
   }
   if (datagramBytes < DATAGRAM_BYTES_MIN) {
-    refuse(`datagramBytes is ${datagramBytes}: it must be at least ${DATAGRAM_BYTES_MIN}`);
+    refuse(`datagramBytes must be at least ${DATAGRAM_BYTES_MIN}, got ${datagramBytes}`);
   }
   if (phiModel !== "exponential" && phiModel !== "normal") {
-    refuse(`phiModel is ${phiModel}: it must be "exponential" or "normal"`);
+    refuse(`phiModel must be "exponential" or "normal", got ${phiModel}`);
   }
   return settings;
 }
@@ -155,7 +167,7 @@ export function retransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1));
 }
 
-/** The interval between exchanges of whole lists, which cost more with more members. */
+/** The interval between exchanges of complete lists, which grows with the size of the list. */
 export function pushPullIntervalOf(intervalMs: number, members: number): number {
   if (members <= PUSH_PULL_MEMBERS) return intervalMs;
   const doublings = Math.ceil(Math.log2(members) - Math.log2(PUSH_PULL_MEMBERS));
@@ -169,7 +181,9 @@ export interface SuspicionSpan {
   readonly needed: number;
 }
 
-/** The remaining time of a suspicion after `elapsedMs`; negative when it is over (Lifeguard L2). */
+/**
+ * The remaining time of a suspicion after `elapsedMs`, by Lifeguard; negative if it has expired.
+ */
 export function remainingSuspicionMs(
   confirmations: number,
   elapsedMs: number,

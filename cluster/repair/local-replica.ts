@@ -1,4 +1,5 @@
-// The local replica of one keyspace, as both sides of a comparison use it.
+// The interface to this node's replica of one keyspace. Both sides of an anti-entropy comparison
+// use it: the side that sends requests and the side that responds.
 
 import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -11,9 +12,11 @@ import type { VersionIndex } from "./version-index.ts";
 import type { Witness } from "./witness.ts";
 
 export interface VersionStore {
-  /** Returns the versions of a key, as they are sent; undefined for none. Throws EngineError. */
+  /** Returns the encoded versions of a key, or undefined if it has none. Throws EngineError. */
   read(key: Uint8Array): MaybePromise<Uint8Array | undefined>;
-  /** Merges versions, and reports that to the index. Throws EngineError and VersioningError. */
+  /**
+   * Merges versions into the store and updates the index. Throws EngineError and VersioningError.
+   */
   merge(key: Uint8Array, versions: Uint8Array): MaybePromise<void>;
 }
 
@@ -22,12 +25,13 @@ export interface LocalReplica {
   readonly keyspace: string;
   readonly store: VersionStore;
   readonly index: VersionIndex;
+  /** Returns the current ring epoch and replication rule, which both sides must share. */
   readonly plan: () => PlanId;
-  /** Default: the replica is whole. */
+  /** Returns whether the replica has all its data. If omitted, the replica counts as complete. */
   readonly wholeness?: () => Wholeness;
-  /** Called when the question of another node shows that it is `founding`. */
+  /** Called when a request shows that its sender is `founding` a new cluster (rebuild.ts). */
   readonly onFounder?: (node: NodeId) => void;
-  /** If undefined, this node confirms no tombstones, so none is removed anywhere. */
+  /** If undefined, this node confirms no tombstones, which prevents their removal on all nodes. */
   readonly witness?: Pick<Witness, "survey" | "drop">;
 }
 
@@ -36,13 +40,13 @@ export interface KeyVersions {
   readonly versions: Uint8Array;
 }
 
-/** Returns a number for the replica rule of a keyspace, independent of the order of its parts. */
+/** Hashes the replication rule of a keyspace. The order of its data centres does not matter. */
 export function ruleNumber(rule: ReplicationRule): number {
   const text = JSON.stringify(Object.entries(rule).sort(([a], [b]) => (a < b ? -1 : 1)));
   return hashKey(new TextEncoder().encode(text));
 }
 
-/** Merges all entries concurrently, since they may share a sync. Returns how many failed. */
+/** Merges all entries concurrently, so that they can share an fsync. Returns how many failed. */
 export async function mergeAll(
   { runtime, store }: Pick<LocalReplica, "runtime" | "store">,
   entries: readonly KeyVersions[],

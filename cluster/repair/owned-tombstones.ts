@@ -1,10 +1,11 @@
-// The tombstones of one keyspace that this node must remove: those of partitions whose first
-// replica it is. Every delete is reported here, so that no store is searched for deleted keys.
-// After a start, and when a queue was full, the key index is read once, one partition at a time.
+// Tracks the tombstones of one keyspace that this node is responsible for removing (reaper.ts):
+// those in partitions for which it is the first replica. Every delete is reported here, so the
+// store never has to be searched for deleted keys. After a restart, or after a queue overflowed,
+// the key index is scanned once, one partition at a time.
 //
 // Invariants:
-//  I1. Every key that is deleted here is in `waiting` or `agreed`, is being asked about, or is in a
-//      partition whose index is still to be read.
+//  I1. Every deleted key in these partitions is in one of the two queues, is being surveyed, or is
+//      in a partition whose index has yet to be scanned.
 
 import { EngineError } from "../../engines/errors.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -15,35 +16,35 @@ import type { KeyspaceRepair } from "./keyspace-repair.ts";
 import { KEYS_MAX } from "./repair-messages.ts";
 import type { Tombstone } from "./witness.ts";
 
-/** Size of each of the two queues. */
+/** The capacity of each of the two queues. */
 const BYTES_MAX = 32 * 1024 * 1024;
 
-/** The term under which each node confirmed the tombstones (witness.ts). */
+/** The term in which each node confirmed the tombstones. witness.ts explains terms. */
 export type Terms = ReadonlyMap<NodeId, number>;
 
 /** Deleted keys of one partition. */
 export interface DeletedKeys {
   readonly partition: Partition;
   readonly tombstones: readonly Tombstone[];
-  /** Undefined until all nodes have confirmed them once. */
+  /** Undefined until all nodes have confirmed the tombstones in the first survey. */
   readonly terms: Terms | undefined;
 }
 
 export class OwnedTombstones {
   readonly repair: KeyspaceRepair;
-  /** Deleted keys about which no node was asked yet. */
+  /** Deleted keys that are waiting for their first survey. */
   readonly waiting = new TombstoneQueue(BYTES_MAX);
-  /** Deleted keys that all nodes have confirmed once. */
+  /** Deleted keys that all nodes confirmed in the first survey. */
   readonly agreed = new TombstoneQueue(BYTES_MAX);
   readonly #runtime: Runtime;
   readonly #firstMs: number;
-  /** The partitions whose first replica this node is, by their end. */
+  /** The partitions for which this node is the first replica, keyed by their end position. */
   readonly #owned = new Map<number, Partition>();
   readonly #unread = new Set<Partition>();
 
   /**
-   * Must be created again for another ring or store.
-   * @param firstMs the time from a delete to the first question
+   * A new instance is required whenever the ring or the store changes.
+   * @param firstSurveyDelayMs the time from a delete to its first survey
    */
   constructor(runtime: Runtime, repair: KeyspaceRepair, firstMs: number) {
     this.#runtime = runtime;
@@ -60,17 +61,17 @@ export class OwnedTombstones {
     };
   }
 
-  /** The number of deleted keys, some of which may be counted several times. */
+  /** The number of queued deleted keys. A key that was deleted repeatedly may count repeatedly. */
   get count(): number {
     return this.waiting.count + this.agreed.count;
   }
 
-  /** Restarts the process for these keys, as if they had been deleted now. */
+  /** Queues these keys for a first survey again, as if they had just been deleted. */
   beginAgain({ partition, tombstones }: DeletedKeys): void {
     for (const { key, hash } of tombstones) this.#add(partition, key, hash);
   }
 
-  /** Reads the index of one partition, if one is left and there is room. */
+  /** Scans the index of the next unscanned partition, unless the queue is at least half full. */
   async readIndex(): Promise<void> {
     const { index } = this.repair;
     const [partition] = this.#unread;
@@ -86,7 +87,7 @@ export class OwnedTombstones {
     }
   }
 
-  /** Returns false if there is no room; then the index is read again. */
+  /** Returns false if the queue is full. The partition's index is then scanned again later. */
   #add(partition: Partition, key: Uint8Array, hash: number): boolean {
     const dueMs = this.#runtime.clock.nowMs() + this.#firstMs;
     const isAdded = this.waiting.add(partition, key, hash, dueMs);
@@ -99,19 +100,19 @@ const LENGTH_BYTES = 2;
 const FIRST_BYTES = 256;
 
 /**
- * Deleted keys in batches of one partition, the oldest batch first. A key that is deleted again is
- * here twice, so the hashes of a batch must be checked when it is taken.
+ * A FIFO queue of deleted keys, in batches that each belong to one partition. A key that is deleted
+ * again is queued twice, so the hashes in a batch must be checked after it is dequeued.
  *
  *   batch := (length key hash)*       length: two bytes; hash: six bytes (versioning/codec.ts)
  *
  * Invariants:
- *  I1. Batches are in the order in which they are due.
- *  I2. `add` refuses a key when there are `bytesMax` bytes or more.
+ *  I1. Batches are ordered by due time.
+ *  I2. `add` rejects a key when the queue holds `bytesMax` bytes or more.
  */
 class TombstoneQueue {
   readonly #bytesMax: number;
   readonly #batches: Batch[] = [];
-  /** The batches that are not full yet, by the end of their partition. */
+  /** The batches that are not full yet, keyed by the end position of their partition. */
   readonly #open = new Map<number, Batch>();
   #bytes = 0;
   #count = 0;
@@ -128,7 +129,10 @@ class TombstoneQueue {
     return this.#bytes < this.#bytesMax / 2;
   }
 
-  /** Returns false if there is no room (I2). @param dueMs not before that of the last call */
+  /**
+   * Returns false if the queue is full (I2).
+   * @param dueMs must not be earlier than in the previous call
+   */
   add(partition: Partition, key: Uint8Array, hash: number, dueMs: number): boolean {
     if (this.#bytes >= this.#bytesMax) return false;
     let batch = this.#open.get(partition.to);
@@ -144,7 +148,7 @@ class TombstoneQueue {
     return true;
   }
 
-  /** Adds a batch that was taken from a queue before, even if there is no room. */
+  /** Adds a batch that was previously taken from a queue, even if this queue is full. */
   put({ partition, tombstones, terms }: DeletedKeys, dueMs: number): void {
     if (tombstones.length === 0) return;
     const batch = new Batch(partition, dueMs, terms);

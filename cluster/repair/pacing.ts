@@ -1,21 +1,23 @@
-// Paces background work, to leave room for client requests: with a budget for the bytes that a node
-// moves, pauses in long loops, and a limit on concurrent work.
+// Throttles background work so that it does not starve client requests. There are three mechanisms:
+// a byte budget, pauses in long loops, and a concurrency limit.
 //
-// The budget is a token bucket for repairs, transfers and hints together. It fills at a steady rate
-// up to a burst. A request goes as soon as the bucket is not in debt, and may leave it in debt. So
-// a message larger than the burst gets through, and those behind it wait for longer.
+// The budget is a token bucket that repairs, transfers and hints share. It refills at a steady rate
+// up to the burst size. A request is admitted as soon as the balance is not negative, and may leave
+// the bucket in debt. A message larger than the burst therefore still gets through, and the
+// messages behind it wait longer.
 //
 // Invariants:
-//  I1. Waiting requests are served in order.
-//  I2. In any t seconds the budget admits at most the burst, t times the rate, and one message.
+//  I1. Waiting requests are admitted in FIFO order.
+//  I2. In any t seconds the budget admits at most the burst, plus t times the rate, plus one
+//      message.
 
 import assert from "node:assert";
 import type { NodeClock, NodeTimers, Runtime } from "../runtime.ts";
 
 interface ByteBudgetOptions {
-  /** Above 0. */
+  /** Must be greater than 0. */
   readonly bytesPerSecond: number;
-  /** The bytes that may go at once after a pause. Default: those of one second. */
+  /** The bytes that can be sent at once after an idle period. Default: one second's worth. */
   readonly burstBytes?: number;
 }
 
@@ -39,7 +41,7 @@ export class ByteBudget {
     world: { readonly clock: NodeClock; readonly timers: NodeTimers },
     { bytesPerSecond, burstBytes = bytesPerSecond }: ByteBudgetOptions,
   ) {
-    assert(bytesPerSecond > 0 && burstBytes > 0, "a budget has a rate and a burst");
+    assert(bytesPerSecond > 0 && burstBytes > 0, "the rate and the burst size must be positive");
     this.#world = world;
     this.#bytesPerMs = bytesPerSecond / 1000;
     this.#burstBytes = burstBytes;
@@ -57,7 +59,9 @@ export class ByteBudget {
     return this.#queue.length;
   }
 
-  /** Returns undefined if the bytes may go now; otherwise a promise that settles when they may. */
+  /**
+   * Returns undefined if the bytes may be sent now, or else a promise that resolves when they may.
+   */
   take(bytes: number): Promise<void> | undefined {
     this.#fill();
     if (this.#queue.length === 0 && this.#tokens >= 0) {
@@ -70,13 +74,15 @@ export class ByteBudget {
     });
   }
 
-  /** Counts bytes that do not wait, since they were sent already, or are an answer. */
+  /** Deducts bytes without waiting, because they were already sent or belong to a response. */
   charge(bytes: number): void {
     this.#fill();
     this.#pay(bytes);
   }
 
-  /** The time until the budget has no debt, with all waiting requests, in ms; 0 without debt. */
+  /**
+   * The time in ms until the debt, including all waiting requests, is repaid; 0 if there is none.
+   */
   get debtMs(): number {
     this.#fill();
     let tokens = this.#tokens;
@@ -84,7 +90,7 @@ export class ByteBudget {
     return tokens >= 0 ? 0 : -tokens / this.#bytesPerMs;
   }
 
-  /** Admits everything that waits, since the node stops. */
+  /** Admits all waiting requests. Called when the node shuts down. */
   stop(): void {
     this.#cancelTimer?.();
     const queue = this.#queue;
@@ -125,14 +131,14 @@ export class ByteBudget {
   }
 }
 
-/** Lets other work of the node run, or waits for `delayMs`. */
+/** Yields to other work on the node, and waits for `delayMs` if it is given. */
 export function pause({ timers }: Pick<Runtime, "timers">, delayMs = 0): Promise<void> {
   return new Promise((resolve) => {
     timers.after(delayMs, resolve);
   });
 }
 
-/** Pauses that end early when their work must stop. */
+/** A set of pauses that can be cut short when the work they belong to has to stop. */
 export class Pauses {
   readonly #timers: NodeTimers;
   readonly #ends = new Set<() => void>();
@@ -158,18 +164,18 @@ export class Pauses {
   }
 }
 
-/** The maximum number of items that `someAtOnce` works on at a time. */
+/** The maximum number of items that `forEachConcurrently` processes at a time. */
 const LANES = 8;
 
 /**
- * Works on several items at a time, since most of the time is spent waiting for other nodes.
- * Settles when all are done or have failed; then rejects with the first error.
+ * Processes several items at a time, because most of the time is spent waiting for other nodes.
+ * Settles after all workers have finished or failed, and rejects with the first error, if any.
  */
 export async function someAtOnce<T>(
   items: Iterable<T>,
   work: (item: T) => Promise<void>,
 ): Promise<void> {
-  // All lanes take their next item from the same iterator.
+  // All workers take their next item from the same iterator.
   const left = items[Symbol.iterator]();
   const lane = async (): Promise<void> => {
     for (let next = left.next(); next.done !== true; next = left.next()) await work(next.value);

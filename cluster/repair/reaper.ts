@@ -1,22 +1,25 @@
-// Removes the tombstones of deleted keys. The first replica of each partition does this for the
-// partition.
+// Garbage-collects the tombstones of deleted keys. The first replica of each partition is
+// responsible for that partition.
 //
-// A tombstone must stay as long as an older version of its key may come from anywhere: a replica
-// that has not heard of the delete, a node that stood in for one, a late message. So no tombstone
-// goes after some time alone; all members are asked. docs/deletes.md explains why that is enough.
+// A tombstone must stay for as long as an older version of its key could arrive from anywhere: a
+// replica that missed the delete, a fallback node that holds a hinted write, or a delayed message.
+// Elapsed time alone therefore never removes a tombstone; all members are surveyed first.
+// docs/deletes.md explains why that is sufficient.
 //
-// Steps, for some deleted keys of one partition at a time:
-//  1. Ask every member of the ring. All replicas must have exactly these tombstones, and no other
-//     node any version of the keys.
-//  2. Wait for `graceMs`. What was under way at step 1 has arrived by then, or never will.
-//  3. Ask again. A member that answers under the same term had nothing older in between
+// Steps, for one batch of deleted keys from one partition:
+//  1. Survey every member of the ring. All replicas must have exactly these tombstones, and no
+//     other node may have any version of the keys.
+//  2. Wait for `graceMs`. Messages that were in flight at step 1 have arrived by then, or never
+//     will.
+//  3. Survey again. A member that responds with the same term held no older version in between
 //     (witness.ts).
-//  4. All replicas remove the keys, this one last, so that it repeats a removal that got lost.
+//  4. All replicas remove the keys. This node does so last, so that it can retry a removal request
+//     that was lost.
 //
 // Invariants:
-//  I1. Nothing is removed while a member is down or does not answer, since it may hold older
+//  I1. Nothing is removed while a member is down or unresponsive, because it may hold older
 //      versions.
-//  I2. Answers of one epoch of the ring do not count in another.
+//  I2. Responses from one ring epoch do not count in another epoch.
 
 import { EngineError } from "../../engines/errors.ts";
 import { StallWatch } from "../membership/local-health.ts";
@@ -29,7 +32,9 @@ import { type DeletedKeys, OwnedTombstones, type Terms } from "./owned-tombstone
 import { EndedError } from "./remote-replica.ts";
 import type { SurveyAnswer } from "./witness.ts";
 
-/** The time from a delete to the first question, and between two looks, as shares of `graceMs`. */
+/**
+ * The delay from a delete to its first survey, and the poll interval, as fractions of `graceMs`.
+ */
 const FIRST_SHARE = 1 / 4;
 const LOOK_SHARE = 1 / 16;
 const LOOK_MAX_MS = 1000;
@@ -37,18 +42,19 @@ const LOOK_MAX_MS = 1000;
 interface ReaperParts {
   readonly runtime: Runtime;
   readonly isUp: (node: NodeId) => boolean;
-  /** Returns the open keyspaces, whose stores may be replaced. */
+  /** Returns the open keyspaces. A keyspace's store may be replaced between two calls. */
   readonly keyspaces: () => readonly KeyspaceRepair[];
   readonly graceMs: number;
+  /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent: (event: ReapingEvent) => void;
 }
 
-/** The answers of all members about tombstones that are still here. */
+/** The combined responses of all members about the tombstones that this node still holds. */
 interface Survey {
-  /** Tombstones that all members have confirmed, under these terms. */
+  /** The tombstones that all members confirmed, with the term of each member. */
   readonly agreed: DeletedKeys & { readonly terms: Terms };
-  /** Tombstones of which some member has another version. */
+  /** The tombstones for which at least one member holds a different version. */
   readonly doubted: DeletedKeys;
 }
 
@@ -134,7 +140,7 @@ export class Reaper {
     return owned;
   }
 
-  /** Does step 1. */
+  /** Runs the first survey (step 1). */
   async #askFirst(ownership: Ownership, owned: OwnedTombstones, due: DeletedKeys): Promise<void> {
     const { clock } = this.#parts.runtime;
     const survey = await this.#ask(ownership, owned, due, false);
@@ -145,7 +151,7 @@ export class Reaper {
     if (survey !== undefined) owned.agreed.put(survey.agreed, nowMs + graceMs);
   }
 
-  /** Does steps 3 and 4. Returns how many keys were removed everywhere. */
+  /** Runs the second survey and the removal (steps 3 and 4). Returns the number of keys removed. */
   async #askAgain(
     ownership: Ownership,
     owned: OwnedTombstones,
@@ -193,7 +199,7 @@ export class Reaper {
     }
   }
 
-  /** Does step 4. Returns false if a replica may still have some of the keys. */
+  /** Removes the keys (step 4). Returns false if a replica may still have some of them. */
   async #remove(repair: KeyspaceRepair, { partition, tombstones }: DeletedKeys): Promise<boolean> {
     const [, ...all] = repair.primariesOf(partition);
     const others = this.#ignoresTheMissing ? all.filter(this.#parts.isUp) : all;
@@ -228,6 +234,7 @@ export class Reaper {
     return missing.length === 0;
   }
 
+  /** True only in a simulation that has injected one of these bugs to test its checkers. */
   get #ignoresTheMissing(): boolean {
     const mistakes = ["reap-after-time", "reap-asks-replicas-alone", "reap-asks-who-is-up"];
     return mistakes.some((bug) => this.#isPlanted(bug));
@@ -239,8 +246,8 @@ export class Reaper {
 }
 
 /**
- * Asks all members about deleted keys of one partition. Throws EndedError when one does not answer,
- * and EngineError.
+ * Surveys all members about deleted keys of one partition. Throws ComparisonEndedError if a member
+ * does not respond, and EngineError.
  */
 async function askAll(
   repair: KeyspaceRepair,
@@ -251,8 +258,8 @@ async function askAll(
   const { partition } = asked;
   if (!repair.index.isReady || repair.completeness.hasRemains) throw new EndedError("not-ready");
   const own = await repair.witness.survey({ ...asked, isLast });
-  // A key that no longer has this tombstone was written since. If it was deleted again, that delete
-  // is in the queue as well.
+  // A key that no longer has this tombstone has been written since. If it was deleted again, that
+  // delete has its own entry in the queue.
   const left = without(asked, new Set(own.doubted));
   const primaries = repair.primariesOf(partition);
   const [self] = primaries;
@@ -271,7 +278,10 @@ async function askAll(
   };
 }
 
-/** Most members are no replicas and have nothing of the partition, so they are asked that first. */
+/**
+ * Surveys one member. Most members are not replicas of the partition and hold none of its keys, so
+ * such a member first gets an empty survey, which only checks that.
+ */
 async function askOne(
   repair: KeyspaceRepair,
   node: NodeId,

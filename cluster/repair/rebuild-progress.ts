@@ -1,8 +1,9 @@
-// The progress of a rebuild, which is kept in the store's folder so that a restart continues it.
+// The progress of a rebuild (rebuild.ts). It is saved in the store's folder so that the rebuild can
+// resume after a restart.
 //
 //   file := json "\n" checksum "\n"     checksum: XXH32 of the JSON text, in decimal
 //
-// A file that is damaged or has another format is ignored, and the rebuild starts over.
+// A file that is corrupt or has a different format is ignored, and the rebuild starts over.
 
 import { checksumBytes } from "../../engines/storage/record.ts";
 import type { NodeId } from "../runtime.ts";
@@ -21,18 +22,22 @@ interface Stored {
 
 export class RebuildProgress {
   /**
-   * A lower bound on the time from the loss to the start of this process: the sum of earlier
-   * running times. Downtime is left out, since only the wall clock, which may jump, measures it.
+   * A lower bound on the time from the data loss to the start of this process: the sum of the
+   * uptimes of earlier processes. Downtime is excluded, because only the wall clock could measure
+   * it, and the wall clock may jump.
    */
   readonly waitedMs: number;
-  /** The nodes that reported `founding` since the loss, or since the store was created. */
+  /**
+   * The nodes that have reported being `founding` members of a new cluster, since the data loss or
+   * since the store was created.
+   */
   readonly founders: Set<NodeId>;
-  /** Whether another node has shown that the cluster is not new. */
+  /** Whether another node's response has shown that the cluster is not new. */
   hasHistory: boolean;
   #ringEpoch: number;
   readonly #pulls: Set<string>;
 
-  /** @param file the result of `encode`; undefined for no progress */
+  /** @param file the output of `encode`, or undefined to start with no progress */
   constructor(file?: Uint8Array) {
     const stored = file === undefined ? undefined : decode(file);
     this.waitedMs = stored?.waitedMs ?? 0;
@@ -42,13 +47,15 @@ export class RebuildProgress {
     this.#pulls = new Set(stored?.pulls);
   }
 
-  /** Forgets the pulls of any other ring, whose partitions had other replicas. */
+  /**
+   * Discards the pulls recorded under a different ring, whose partitions had different replicas.
+   */
   useRing(epoch: number): void {
     if (epoch !== this.#ringEpoch) this.#pulls.clear();
     this.#ringEpoch = epoch;
   }
 
-  /** Records a pull from a complete replica that need not be repeated. */
+  /** Records that the partition was pulled from a complete replica and need not be pulled again. */
   addPull(partition: Partition, node: NodeId): void {
     this.#pulls.add(namePull(partition, node));
   }
@@ -57,7 +64,7 @@ export class RebuildProgress {
     return this.#pulls.has(namePull(partition, node));
   }
 
-  /** @param waitedMs a lower bound on the time since the loss */
+  /** @param waitedMs a lower bound on the time since the data loss */
   encode(waitedMs: number): Uint8Array {
     const stored: Stored = {
       format: FORMAT,

@@ -1,30 +1,33 @@
-// Rebuilds a replica whose disk was lost, or whose damaged store was set aside.
+// Rebuilds a replica whose disk was lost, or whose corrupt store was set aside.
 //
 // Steps:
 //  1. Pull each partition that this node holds from every other replica that is up, several
-//     partitions at a time. The first pull copies everything, the others what it lacked.
-//  2. A partition is done when enough other replicas were pulled from (`isEnough`). The others are
-//     tried again after a pause.
-//  3. If others lack data too, a write may be left only on a damaged disk of this node. So its
-//     damaged stores are read as far as possible (`salvage`) before any partition counts as done.
-//  4. When all partitions are done, mark the store as complete. From then on it answers reads.
+//     partitions at a time. The first pull copies everything; later pulls copy whatever the first
+//     source was missing.
+//  2. A partition is done when it has been pulled from enough other replicas (`isEnough`). The
+//     remaining partitions are retried after a pause.
+//  3. If other replicas are missing data too, the only copy of a write may be in a corrupt store of
+//     this node. In that case the readable records of its corrupt stores are recovered
+//     (`salvageStores`) before any partition counts as done.
+//  4. When all partitions are done, mark the store as complete. From then on it serves reads.
 //
 // A coordinator may still count a write that this replica acknowledged just before its disk was
-// lost, and bring it to the others after they were pulled from. No write takes longer than
-// LONGEST_WRITE_MS. So only pulls count that began that long after the loss; in a large store, the
-// first one does.
+// lost, and may deliver that write to the other replicas after they were pulled from. No write
+// takes longer than LONGEST_WRITE_MS, so a pull counts only if it began at least that long after
+// the loss. In a large store, even the first pull does.
 //
-// In a new cluster nobody has lost anything, and nobody waits. A node recognizes it by the others
-// reporting `founding`, in an answer or in a question of their own, and remembers these reports. So
-// a slow node does not take itself for one that lost its disk when the others are long complete.
-// A node stops reporting `founding` when it learns that the cluster is not new (`#noteHistory`).
+// In a new cluster no data has been lost, so there is no need to wait. The initial nodes of a new
+// cluster are called founders, and report the state `founding` in their responses and requests. A
+// node remembers these reports, so that a slow founder does not conclude that it lost its disk when
+// the other nodes have long been complete. A node stops reporting `founding` once it learns that
+// the cluster is not new (`#noteHistory`).
 //
-// The time that has passed and the pulls that count are saved, and a restart continues from there.
+// The elapsed time and the pulls that count are saved, and a restart resumes from there.
 //
 // Invariants:
-//  I1. There is one run at a time for a keyspace. Another ring begins a new run, which finds what
-//      was copied so far.
-//  I2. Data is durable before the progress or the mark that vouches for it.
+//  I1. A keyspace has one rebuild run at a time. A ring change starts a new run, which reuses the
+//      data copied so far.
+//  I2. Data is durable before the progress file or the completeness marker that refers to it.
 
 import { EngineError } from "../../engines/errors.ts";
 import { salvageRecords } from "../../engines/verify/salvage.ts";
@@ -40,35 +43,39 @@ import { Pauses, pause, someAtOnce } from "./pacing.ts";
 import type { RebuildProgress } from "./rebuild-progress.ts";
 import type { Wholeness } from "./repair-messages.ts";
 
-/** The first pause is short, since a new cluster is complete within moments; later ones double. */
+/**
+ * The first retry delay is short, because a new cluster is complete within moments. Then it
+ * doubles.
+ */
 const RETRY_MIN_MS = 20;
 const RETRY_MAX_MS = 500;
-/** How long a node of a new cluster waits for nodes that do not answer. */
+/** How long a node in a new cluster waits for unresponsive nodes. */
 const FOUNDERS_WAIT_MS = 3000;
-/** How late a coordinator may notice that a deadline has passed. */
+/** The maximum delay with which a coordinator notices that a deadline has passed. */
 const LATE_MS = 100;
-/** The shortest time between two saves of the progress, each of which syncs the data. */
+/** The minimum interval between two saves of the progress, each of which syncs the data. */
 const SAVE_EVERY_MS = 1000;
 
 interface RebuildParts {
   readonly runtime: Runtime;
   readonly repair: KeyspaceRepair;
   readonly isUp: (node: NodeId) => boolean;
-  /** Merges the records of damaged stores. Resolves with false if it must be repeated. */
+  /** Merges the readable records of corrupt stores. Resolves to false if it must be retried. */
   readonly salvage: (isOver: () => boolean) => Promise<boolean>;
   readonly onEvent: (event: RebuildEvent) => void;
   /** Default: LONGEST_WRITE_MS. */
   readonly longestWriteMs?: number;
 }
 
-/** A partition, and the nodes that it was pulled from. */
+/** The rebuild state of one partition. */
 interface Part extends HeldPartition {
+  /** The nodes that the partition was pulled from, with the state that each one reported. */
   readonly met: Map<NodeId, Wholeness>;
-  /** Those that have reported `founding` at some time, even if they are complete by now. */
+  /** The source nodes that reported `founding` at some point, even if they are complete by now. */
   readonly founders: Set<NodeId>;
-  /** Whether a replica answered that is no founder, so that the cluster is not new. */
+  /** Whether a replica that is not a founder has responded, which means the cluster is not new. */
   hasHistory: boolean;
-  /** Whether `met` is from an earlier run, which may not have tried all replicas that are up. */
+  /** Whether `pulledFrom` comes from an earlier run, which may not have tried all live replicas. */
   isResumed: boolean;
 }
 
@@ -78,7 +85,10 @@ export class Rebuild {
   #copied = { keys: 0, bytes: 0 };
   #run = 0;
   #pauseMs = RETRY_MIN_MS;
-  /** Whether a node was pulled from too early, and has to be again. */
+  /**
+   * Whether a pull began while writes from before the loss could be in flight, and must be
+   * repeated.
+   */
   #awaitsWrites = false;
   #savedMs = 0;
   #unsavedChanges = 0;
@@ -88,13 +98,13 @@ export class Rebuild {
     this.#pauses = new Pauses(parts.runtime);
   }
 
-  /** After this time, no coordinator counts what this replica acknowledged before the loss. */
+  /** After this time, no coordinator counts an acknowledgement that was sent before the loss. */
   get #settledMs(): number {
     const { repair, longestWriteMs = LONGEST_WRITE_MS } = this.#parts;
     return repair.completeness.lostMs + longestWriteMs + LATE_MS;
   }
 
-  /** Ends an earlier run. Settles when the store is complete, or this run is ended. */
+  /** Cancels any earlier run. Resolves when the store is complete or this run is cancelled. */
   async run(): Promise<void> {
     this.stop();
     const run = this.#run;
@@ -108,7 +118,7 @@ export class Rebuild {
     progress.useRing(repair.ringEpoch);
     const parts = repair.heldPartitions().map((held) => resumePart(held, progress, hasHistory));
     for (let left = parts; left.length > 0; ) {
-      // Without an index nothing can be compared; after a crash it is built again.
+      // Comparisons require the index, which has to be rebuilt after a crash.
       if (repair.index.isReady) await this.#pullAll(left, isOver);
       left = left.filter((part) => !this.#isDone(part));
       if (isOver()) return;
@@ -130,7 +140,7 @@ export class Rebuild {
     this.#pauses.end();
   }
 
-  /** Does step 1. */
+  /** Pulls the partitions from their other replicas (step 1). */
   async #pullAll(parts: readonly Part[], isOver: () => boolean): Promise<void> {
     const silent = new Set<NodeId>();
     await someAtOnce(parts, async (part) => {
@@ -163,7 +173,7 @@ export class Rebuild {
     if (!isFounder) this.#noteHistory(part, theirs);
     if (end !== "equal" && end !== "repaired") return end;
     if (isFounder) part.founders.add(node);
-    // In a new cluster no write can have been acknowledged before.
+    // In a new cluster, no write can have been acknowledged earlier.
     if (isSettled || theirs === "founding") part.met.set(node, theirs);
     else if (!isFounder) this.#awaitsWrites = true;
     if (isSettled && theirs === "whole") {
@@ -173,13 +183,13 @@ export class Rebuild {
     return end;
   }
 
-  /** Records the answer of a replica that is no founder. */
+  /** Records a response from a replica that is not a founder. */
   #noteHistory(part: Part, theirs: Wholeness): void {
     const { repair } = this.#parts;
     part.hasHistory = true;
     if (repair.completeness.progress.hasHistory) return;
-    // A node that starts late in a new cluster meets complete replicas too. Unless there are keys,
-    // it must not report a loss.
+    // A node that starts late in a new cluster also finds complete replicas. It must not report a
+    // data loss unless there are keys.
     if (theirs === "whole" && repair.isEmpty) return;
     repair.completeness.noteHistory();
     this.#unsavedChanges++;
@@ -198,13 +208,15 @@ export class Rebuild {
     return waitedMs >= FOUNDERS_WAIT_MS && hasOnlyFounders(part);
   }
 
-  /** Returns false if acknowledged writes may be lost, given that all partitions are done. */
+  /**
+   * Called when all partitions are done. Returns false if acknowledged writes may have been lost.
+   */
   #isCertain(parts: readonly Part[]): boolean {
     const { repair } = this.#parts;
-    // All partitions must be new. If only some look so, all their replicas may have lost disks.
+    // All partitions must look new. If only some do, all their replicas may have lost their disks.
     if (parts.every((part) => hasOnlyFounders(part) || hasMetAllFounders(part))) return true;
     if (parts.every(({ dc, others, met }) => areEnoughWhole(dc, others, met))) return true;
-    // Nodes that start late in a new cluster find no key, and nobody who knows of a loss.
+    // A node that starts late in a new cluster finds no keys, and no replica that reports a loss.
     const states = parts.flatMap(({ met }) => [...met.values()]);
     const isLossKnown = states.some((it) => it === "rebuilding" || it === "salvaged");
     return repair.completeness.mayFound && repair.isEmpty && !isLossKnown;
@@ -225,7 +237,7 @@ export class Rebuild {
     if (!(await repair.completeness.saveProgress(flush))) this.#unsavedChanges += changes;
   }
 
-  /** Does step 3. Returns true if this added data. */
+  /** Recovers records from corrupt stores if necessary (step 3). Returns true if it did. */
   async #salvage(left: readonly Part[], isOver: () => boolean): Promise<boolean> {
     const { repair, salvage } = this.#parts;
     const { completeness } = repair;
@@ -238,10 +250,13 @@ export class Rebuild {
     return true;
   }
 
-  /** Does step 4. Returns false if the disk cannot store the data or the mark now. */
+  /**
+   * Marks the store as complete (step 4). Returns false if the data or the marker cannot be
+   * written.
+   */
   async #reach(asFounder: boolean, isOver: () => boolean): Promise<boolean> {
     const { repair } = this.#parts;
-    // A founder has lost nothing, so there is nothing that the mark must not overtake (I2).
+    // A founder has lost nothing, so no data has to be durable before the marker (I2).
     const needsFlush = !asFounder && repair.completeness.survivesCrash;
     if (needsFlush && (!(await repair.flush()) || isOver())) return false;
     try {
@@ -267,7 +282,10 @@ export class Rebuild {
     });
   }
 
-  /** Pauses in steps, since the time that has passed is progress too. */
+  /**
+   * Pauses in short intervals and saves in between, because the elapsed time is part of the
+   * progress.
+   */
   async #pause(isOver: () => boolean): Promise<void> {
     const writesMs = this.#awaitsWrites ? this.#settledMs - this.#parts.runtime.clock.nowMs() : 0;
     let leftMs = Math.max(this.#pauseMs, Math.ceil(writesMs));
@@ -287,17 +305,17 @@ function resumePart(held: HeldPartition, progress: RebuildProgress, hasHistory: 
   return { ...held, met, founders, hasHistory, isResumed: pulled.length > 0 };
 }
 
-/** Whether a majority of the replicas reports `founding`, and none contradicts it. */
+/** Whether a majority of the replicas reports `founding`, and no replica contradicts that. */
 function hasOnlyFounders({ others, met, hasHistory }: Part): boolean {
   return !hasHistory && areFounders(others, met);
 }
 
-/** Whether all other replicas were pulled from as founders, however long that took. */
+/** Whether every other replica was a founder when it was pulled from, however long that took. */
 function hasMetAllFounders({ others, founders, hasHistory }: Part): boolean {
   return !hasHistory && others.every(({ node }) => founders.has(node));
 }
 
-/** Records that are merged at the same time, since they may share a sync. */
+/** Limits on a batch of records, which are merged concurrently so that they can share an fsync. */
 const RECORDS_MAX = 256;
 const BYTES_MAX = 256 * 1024;
 
@@ -305,19 +323,19 @@ interface SalvageParts {
   readonly runtime: Runtime;
   readonly keyspace: string;
   readonly replica: Pick<Replica, "read" | "merge" | "shared">;
-  /** Folders of damaged stores, the newest first. */
+  /** The folders of the corrupt stores, newest first. */
   readonly remains: readonly string[];
   readonly onEvent: (event: SalvageEvent) => void;
 }
 
 /**
- * Merges every readable record of damaged stores, as if another replica had sent it. Older versions
- * than the last ones do no harm, and the other replicas have what is damaged. Returns false when
- * some of it could not be stored, or `isOver` ended it.
+ * Merges every readable record of the corrupt stores, as if another replica had sent it. Outdated
+ * versions do no harm, and the other replicas have the records that are unreadable here. Returns
+ * false if some records could not be stored, or if the rebuild was cancelled.
  *
- * This is only done when other replicas lack data too. Otherwise they have every acknowledged
- * write, and a damaged store could bring back a key that was deleted and forgotten, if only the
- * records of the delete are damaged.
+ * This runs only when other replicas are missing data too. Otherwise they have every acknowledged
+ * write, and salvaging would be a risk: a corrupt store could resurrect a deleted key whose
+ * tombstone has been removed, if only the records of the delete are unreadable.
  */
 export async function salvage(parts: SalvageParts, isOver: () => boolean): Promise<boolean> {
   const { runtime, remains } = parts;
@@ -363,7 +381,7 @@ async function salvageStore(
   return true;
 }
 
-/** Returns undefined for a malformed record. */
+/** Returns the versions in a stored record, or undefined if the record is malformed. */
 function versionsIn(replica: Pick<Replica, "shared">, record: Uint8Array): Uint8Array | undefined {
   try {
     return replica.shared(record);

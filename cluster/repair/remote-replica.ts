@@ -1,16 +1,18 @@
-// Asks another node about a partition, over a network that may lose, double, delay and reorder
-// messages.
+// Sends repair requests about a partition to another node, over a network that may drop, duplicate,
+// delay and reorder messages.
 //
-// Steps of a question:
-//  1. Wait until the budget lets its bytes go.
-//  2. Send it under a new number, and again every second until there is an answer, up to ASKS_MAX
-//     times.
-//  3. Take the first answer, and charge its bytes. If it is `busy`, wait and go back to step 1.
+// Steps of a request:
+//  1. Wait until the byte budget admits the request.
+//  2. Send it with a new request number, and resend it every second until a reply arrives, up to
+//     ATTEMPTS_MAX times in all.
+//  3. Accept the first reply, and charge its bytes to the budget. If the reply is `busy`, wait and
+//     return to step 1.
 //
 // Invariants:
-//  I1. An answer counts only from the node that was asked, and only while the question is open.
-//  I2. Versions are not sent later than `dataMs` after they were read. By then their key may be
-//      deleted, and the delete forgotten (reaper.ts).
+//  I1. A reply is accepted only from the node that the request was sent to, and only while the
+//      request is pending.
+//  I2. Versions are never sent more than `dataMs` after they were read. After that their key may
+//      have been deleted and its tombstone removed (reaper.ts).
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import {
@@ -35,12 +37,12 @@ import {
 
 const REPEAT_MS = 1000;
 const ASKS_MAX = 5;
-/** After this many `busy` answers the question is abandoned. */
+/** A request is abandoned after this many `busy` replies. */
 const BUSY_MAX = 100;
 const BUSY_WAIT_MAX_MS = 10_000;
 const NUMBER_BOUND = 2 ** 40;
 
-/** There was no answer, or one that ends the comparison. */
+/** Thrown when a request gets no reply, or a reply that ends the comparison. */
 export class EndedError extends Error {
   readonly reason: EndReason;
 
@@ -51,20 +53,20 @@ export class EndedError extends Error {
   }
 }
 
-/** The fields of a question without those that all questions have. */
+/** The fields of a request, excluding the header that all requests share. */
 type Asked<Kind extends RepairQuestionKind> = Omit<
   RepairQuestion<Kind>,
   "kind" | "number" | "plan" | "partition"
 >;
 
-/** The replica of a partition on another node, with counters of the questions to it. */
+/** The replica of a partition on another node, with counters for the requests sent to it. */
 export class RemoteReplica {
   readonly local: LocalReplica;
   readonly node: NodeId;
   readonly partition: Partition;
   readonly counts: ComparisonCounts = zeroCounts();
   readonly #questions: Questions;
-  /** The plan at the beginning of the comparison, which all questions carry. */
+  /** The ring epoch and replication rule when the comparison began. Every request carries them. */
   readonly #plan: PlanId;
   readonly #startMs: number;
   #wholeness: Wholeness | undefined;
@@ -78,7 +80,7 @@ export class RemoteReplica {
     this.#startMs = local.runtime.clock.nowMs();
   }
 
-  /** Throws EndedError when there is no answer. */
+  /** Sends a request and returns the response. Throws EndedError if there is no response. */
   async ask<Kind extends RepairQuestionKind>(
     kind: Kind,
     asked: Asked<Kind>,
@@ -93,7 +95,10 @@ export class RemoteReplica {
     return answer as AnswerTo<Kind>;
   }
 
-  /** Returns the tree of this node, with at least `level` levels. Throws EndedError. */
+  /**
+   * Returns this node's hash tree. Throws EndedError if it is not ready or has under `level`
+   * levels.
+   */
   ownTree(level = 0): HashTree {
     const { index } = this.local;
     const tree = index.isReady ? index.treeOf(this.partition) : undefined;
@@ -119,6 +124,7 @@ interface QuestionsParts {
   readonly runtime: Runtime;
   readonly budget: ByteBudget;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** The maximum time from reading versions to sending them (I2). */
   readonly dataMs: number;
 }
 
@@ -132,7 +138,7 @@ interface OpenQuestion {
   cancelTimer: () => void;
 }
 
-/** All open questions of this node about a keyspace. */
+/** Tracks this node's pending repair requests for one keyspace. */
 export class Questions {
   readonly #parts: QuestionsParts;
   readonly #open = new Map<number, OpenQuestion>();
@@ -148,7 +154,7 @@ export class Questions {
     return ++this.#number;
   }
 
-  /** Returns the answer, and the bytes of all messages both ways. Throws EndedError. */
+  /** Returns the response and the total bytes sent and received. Throws EndedError. */
   async ask(
     to: NodeId,
     question: RepairQuestion,
@@ -161,9 +167,9 @@ export class Questions {
     for (let tries = 0; tries < BUSY_MAX; tries++) {
       await budget.take(payload.length);
       if (this.#isStopped) throw new EndedError("stopped");
-      const asked = await this.#send(to, question.number, payload, untilMs);
-      const { reply } = asked;
-      bytes += asked.bytes;
+      const result = await this.#send(to, question.number, payload, untilMs);
+      const { reply } = result;
+      bytes += result.bytes;
       if (reply === undefined) throw new EndedError(this.#isStopped ? "stopped" : "timeout");
       if (reply.kind === "refused") throw new EndedError(reply.reason);
       if (reply.kind !== "busy") {
@@ -175,7 +181,7 @@ export class Questions {
     throw new EndedError("timeout");
   }
 
-  /** @param bytes the length of the reply. */
+  /** @param bytes the encoded size of the reply */
   receive(from: NodeId, reply: RepairReply, bytes: number): void {
     const open = this.#open.get(reply.number);
     if (open === undefined || open.to !== from) return;
@@ -216,7 +222,7 @@ export class Questions {
       this.#close(number, open, undefined);
       return;
     }
-    // The bytes of the first time were taken from the budget before.
+    // The bytes of the first attempt have already been taken from the budget.
     if (open.asks++ > 0) budget.charge(open.payload.length);
     open.bytes += open.payload.length;
     send(open.to, open.payload);

@@ -1,15 +1,14 @@
-// The messages between two nodes about one partition of one keyspace. One of them asks; the other
-// one answers, and keeps no state. A question without an answer is repeated under the same number,
-// so that every question may be answered twice.
+// The anti-entropy messages that two nodes exchange about one partition of one keyspace. One node
+// sends requests; the other responds, and keeps no state. A request that gets no reply is resent
+// with the same number, so every request must be safe to handle twice.
 //
-// Ascending numbers are sent as their differences, the first one from 0. Hashes and sums are six
-// bytes.
+// Ascending numbers are delta-encoded, starting from 0. Hashes and sums are six bytes long.
 //
-// For example `02 07 05 63 09 64 02 00 10 04 04` in hexadecimal is `list` with the number 7, in
-// epoch 5 and with rule 99, for the positions (9, 100]: which hashes are at the offsets 0 to 15 and
-// 20 to 23?
+// For example, the bytes `02 07 05 63 09 64 02 00 10 04 04` (hexadecimal) are a `list` request with
+// number 7, epoch 5 and rule 99, for the positions (9, 100]. It requests the hashes at offsets 0 to
+// 15 and 20 to 23.
 //
-// Downside: every question names its partition, which takes some ten bytes.
+// Trade-off: every request identifies its partition, which costs about ten bytes.
 
 import { KEY_BYTES_MAX } from "../../engines/engine.ts";
 import { RING_POSITIONS } from "../ring/ring.ts";
@@ -41,11 +40,11 @@ export const KEYS_MAX = 512;
 const below = (bound: number, otherwise: string): Field<number> =>
   checked(integer, (it) => it < bound, otherwise);
 
-const level = below(LEVEL_MAX + 1, "a level that no tree has");
-const position = below(RING_POSITIONS, "a position that is not on the ring");
-/** The answer covers the question up to this offset, exclusive. */
-const end = below(RING_POSITIONS + 1, "an end behind that of the ring");
-const key = checked(bytes, ({ length }) => length <= KEY_BYTES_MAX, "a key that is too long");
+const level = below(LEVEL_MAX + 1, "tree level is out of range");
+const position = below(RING_POSITIONS, "ring position is out of range");
+/** The response covers the requested offsets up to this one, exclusive. */
+const end = below(RING_POSITIONS + 1, "end offset is past the end of the ring");
+const key = checked(bytes, ({ length }) => length <= KEY_BYTES_MAX, "key is too long");
 
 const sum: Field<number> = {
   write(writer, value) {
@@ -55,7 +54,11 @@ const sum: Field<number> = {
   },
   read: (reader) => getUint48(reader.bytes, reader.skip(HASH_BYTES)),
 };
-const hash = checked(sum, (it) => it !== NO_HASH, "a hash of nothing");
+const hash = checked(
+  sum,
+  (it) => it !== NO_HASH,
+  "hash has the value that is reserved for absent keys",
+);
 
 const partition: Field<Partition> = {
   write(writer, { after, to }) {
@@ -79,7 +82,7 @@ const rising = (countMax: number): Field<readonly number[]> => ({
     const distances = list(integer, countMax).read(reader);
     let last = 0;
     return distances.map((distance, i) => {
-      if (distance === 0 && i > 0) reader.fail("numbers that do not rise");
+      if (distance === 0 && i > 0) reader.fail("numbers are not strictly ascending");
       last += distance;
       return last;
     });
@@ -99,7 +102,8 @@ const spans: Field<readonly Span[]> = {
     const parts = list(record({ gap: integer, length: integer }), SPANS_MAX).read(reader);
     let last = 0;
     return parts.map(({ gap, length }, i) => {
-      if (length === 0 || (gap === 0 && i > 0)) reader.fail("a span that is empty or not apart");
+      if (length === 0 || (gap === 0 && i > 0))
+        reader.fail("span is empty or adjoins the previous span");
       const start = last + gap;
       last = start + length;
       return { start, end: last };
@@ -129,7 +133,7 @@ const hashesByOffset: Field<readonly { readonly offset: number; readonly hash: n
   },
 };
 
-/** The versions of a key, or the reason why there are none. */
+/** The versions of a key, or the reason why they cannot be sent. */
 const found: Field<Uint8Array | "absent" | "unreadable"> = {
   write(writer, value) {
     if (value === "absent") integer.write(writer, 0);
@@ -149,95 +153,103 @@ const found: Field<Uint8Array | "absent" | "unreadable"> = {
 };
 
 /**
- * Whether a node has all the data that it should have (completeness.ts). `rebuilding`: it lost
- * some, and may still recover more from a damaged store. `salvaged`: it lost some, and has
- * recovered what it could. `founding`: it never had data, nor had any node that it met.
+ * Whether a replica has all the data that it should have (completeness.ts).
+ * - `whole`: it is complete.
+ * - `rebuilding`: it lost data, and may still recover some from a corrupt store.
+ * - `salvaged`: it lost data, and has recovered all that it can from its own stores.
+ * - `founding`: the cluster is new. Neither this node nor any node it has contacted ever had data.
  */
 const wholeness = oneOfNames(
   { whole: 0, rebuilding: 1, founding: 2, salvaged: 3 },
-  "a wholeness that does not exist",
+  "unknown completeness state",
 );
 
 const question = {
-  /** Identifies the question; the answer repeats it. */
+  /** Identifies the request. The response echoes it. */
   number: integer,
-  /** Both nodes must have the same plan, or their replicas cannot be compared. */
+  /** Both nodes must agree on the placement of data, or their replicas cannot be compared. */
   plan: record({
     /** The epoch of the ring. */
     epoch: integer,
-    /** The replica rule of the keyspace (`ruleNumber`). */
-    rule: below(2 ** 32, "a rule that does not exist"),
+    /** The hash of the keyspace's replication rule (`ruleNumber`). */
+    rule: below(2 ** 32, "replication rule hash is out of range"),
   }),
   partition,
 };
 
-const repairMessage = oneOfKinds("a message of anti-entropy", {
+const repairMessage = oneOfKinds("an anti-entropy message", {
   /**
-   * What are the sums of these nodes of your hash tree? Without any nodes it also says: I am
-   * `founding`. Earlier releases answer that like any other question, and never send it.
+   * Requests the sums of these hash tree nodes. An empty list of nodes also signals that the sender
+   * is `founding`. Earlier releases handle an empty list like any other, and never send one.
    */
   sums: [1, { ...question, level, nodes: rising(NODES_MAX) }],
-  /** Which hashes are at these offsets? */
+  /** Requests the hashes in these spans of offsets. */
   list: [2, { ...question, spans }],
-  /** Which keys are at these offsets, and which hashes do they have? */
+  /** Requests the keys at these offsets, with their hashes. */
   look: [3, { ...question, offsets: rising(KEYS_MAX) }],
-  /** What are the versions of these keys? */
+  /** Requests the versions of these keys. */
   fetch: [4, { ...question, keys: list(key, KEYS_MAX) }],
-  /** Merge these versions. */
+  /** Sends versions for the receiver to merge. */
   push: [5, { ...question, entries: list(record({ key, versions: bytes }), KEYS_MAX) }],
-  /** Which keys and versions do you have from this offset on? */
+  /** Requests keys and their versions, starting at this offset. */
   page: [6, { ...question, start: integer }],
   /**
-   * Do you have exactly these tombstones of these keys, or nothing if you are no replica? Without
-   * any tombstones: do you have nothing at all of the partition? `isLast`: if all nodes say so
-   * again, the tombstones are removed.
+   * Requests confirmation that the receiver has exactly these tombstones or, if it is not a
+   * replica, no version of these keys. An empty list requests confirmation that it has no keys in
+   * the partition at all. `isLast` marks the second survey, after which confirmed tombstones are
+   * removed (reaper.ts).
    */
   survey: [7, { ...question, isLast: flag, tombstones: list(record({ key, hash }), KEYS_MAX) }],
-  /** Remove these keys, if they still have these tombstones. */
+  /** Requests the removal of these keys, provided that they still have these tombstones. */
   drop: [8, { ...question, tombstones: list(record({ key, hash }), KEYS_MAX) }],
 
   sumsAnswer: [
     17,
     {
       number: integer,
-      /** The level of the leaves of this tree. */
+      /** The level of the leaves in the responder's tree. */
       level,
-      /** Keys in the whole partition. */
+      /** The number of keys in the entire partition. */
       keys: integer,
       wholeness,
-      /** Sums in the order of the nodes in the question. */
+      /** The sums, in the order of the tree nodes in the request. */
       sums: list(sum, NODES_MAX),
     },
   ],
   listAnswer: [18, { number: integer, end, entries: hashesByOffset }],
   lookAnswer: [19, { number: integer, end, entries: list(record({ key, hash }), HASHES_MAX) }],
-  /** The versions of the first keys of the question, at least one. */
+  /** The versions of a prefix of the requested keys, which includes at least the first key. */
   fetchAnswer: [20, { number: integer, found: list(found, KEYS_MAX) }],
-  /** `failed`: how many keys could not be stored. */
+  /** `failed` is the number of keys that could not be stored. */
   pushAnswer: [21, { number: integer, failed: integer }],
   pageAnswer: [22, { number: integer, end, entries: list(record({ key, found }), HASHES_MAX) }],
   surveyAnswer: [
     23,
     {
       number: integer,
-      /** Stays the same as long as the node runs without a gap, and hands nothing to others. */
+      /**
+       * Stays the same while the node runs without interruption and transfers no keys (witness.ts).
+       */
       term: integer,
-      /** Indexes of the tombstones that are not confirmed; 0 denies a question without any. */
+      /**
+       * The indexes of the tombstones that are not confirmed. For an empty survey, [0] means that
+       * the node does have keys in the partition.
+       */
       doubted: rising(KEYS_MAX),
     },
   ],
-  /** `failed`: how many keys could not be removed. */
+  /** `failed` is the number of keys that could not be removed. */
   dropAnswer: [24, { number: integer, failed: integer }],
 
-  /** The question is not answered; the reason becomes that of the comparison (events.ts). */
+  /** The request was refused. The comparison ends with the same reason (events.ts). */
   refused: [
     32,
     {
       number: integer,
-      reason: oneOfNames({ "other-plan": 1, "not-ready": 2, failed: 3 }, "a reason that is none"),
+      reason: oneOfNames({ "other-plan": 1, "not-ready": 2, failed: 3 }, "unknown refusal reason"),
     },
   ],
-  /** The node has exhausted its budget. Ask again after `waitMs`. */
+  /** The node has exhausted its byte budget. The sender should retry after `waitMs`. */
   busy: [33, { number: integer, waitMs: integer }],
 });
 
@@ -249,7 +261,7 @@ type MessageOf<Kind extends RepairMessage["kind"]> = Extract<
 
 export type RepairQuestionKind = Extract<RepairMessage, { readonly partition: Partition }>["kind"];
 export type RepairQuestion<Kind extends RepairQuestionKind = RepairQuestionKind> = MessageOf<Kind>;
-/** The answer to a question, unless that is refused. */
+/** The response to a request that was not refused. */
 export type AnswerTo<Kind extends RepairQuestionKind = RepairQuestionKind> =
   MessageOf<`${Kind}Answer`>;
 export type RepairReply = AnswerTo | MessageOf<"refused" | "busy">;
@@ -266,14 +278,23 @@ export function encodeRepairMessage(message: RepairMessage): Uint8Array {
   return encodeAs(repairMessage, message);
 }
 
-/** Keys and versions are views. Throws ClusterError CLUSTER_MESSAGE for a malformed message. */
+/**
+ * Keys and versions in the result are views into `payload`. Throws ClusterError CLUSTER_MESSAGE for
+ * a malformed message.
+ */
 export function decodeRepairMessage(payload: Uint8Array): RepairMessage {
   return decodeAs(sound, payload);
 }
 
-const sound = checked(repairMessage, isInRange, "something outside of the partition");
+const sound = checked(
+  repairMessage,
+  isInRange,
+  "offset or index is out of range for the partition",
+);
 
-/** Whether offsets and nodes exist in the partition. Lists are in ascending order. */
+/**
+ * Whether all offsets and tree nodes are in range. Lists are ascending, so the last item decides.
+ */
 function isInRange(message: RepairMessage): boolean {
   switch (message.kind) {
     case "sums":

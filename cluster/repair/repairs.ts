@@ -1,17 +1,18 @@
-// All repairs of one node: its settings, its keyspaces, and the one schedule of their comparisons.
+// The entry point to repair on one node: it holds the settings, the keyspaces, and the schedule
+// that all their comparisons share.
 //
-// The files of this folder:
+// The files in this folder:
 //
-//   replicas that differ  schedule.ts says who compares what and when; comparison.ts asks the other
-//                         replica, and responder.ts answers
-//   what is compared      a hash tree per partition (hash-trees.ts) over the key index
-//                         (key-index.ts); version-index.ts keeps both in step with the data
-//   a store that fails    store-keeper.ts opens it again or replaces it, rebuild.ts copies what it
-//                         lacks, and completeness.ts knows whether that is everything;
-//                         rebuild-progress.ts lets a restart continue
-//   damage                scrub.ts reads all stores to find it
-//   deletes               reaper.ts removes tombstones when all nodes agree; witness.ts answers it
-//   a change of the ring  handoff.ts moves the keys
+//   divergent replicas  schedule.ts decides which partitions are compared and when; comparison.ts
+//                       sends the requests, and responder.ts responds to them
+//   data structures a hash tree per partition (hash-trees.ts) over the key index (key-index.ts);
+//                       version-index.ts keeps both in sync with the data
+//   failed stores       store-keeper.ts reopens or replaces a store, rebuild.ts copies the missing
+//                       data, and completeness.ts tracks whether any is still missing;
+//                       rebuild-progress.ts lets a rebuild resume after a restart
+//   corruption          scrub.ts reads all stores to detect it
+//   deletes             reaper.ts removes tombstones once all nodes confirm them (witness.ts)
+//   ring changes        handoff.ts moves keys to their new owners
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import { KeyspaceRepair, type KeyspaceRepairParts } from "./keyspace-repair.ts";
@@ -22,20 +23,20 @@ import type { ScrubSettings } from "./scrub.ts";
 export interface AntiEntropySettings {
   /** The time between two comparisons of a partition with the same node. Default: 600,000. */
   readonly intervalMs?: number;
-  /** How long a difference has to last before it is repaired. Default: 2000. */
+  /** How long a difference must persist before it is repaired. Default: 2000. */
   readonly confirmMs?: number;
   /**
-   * The longest timeout that any client gives a write. At most 10,000, which is the default. After
-   * its disk was lost, a replica answers no reads for at least this time.
+   * The longest write timeout that any client uses. At most 10,000, which is the default. A replica
+   * that has lost its disk serves no reads for at least this long.
    */
   readonly longestWriteMs?: number;
   /**
-   * Time between the two questions before a tombstone is removed. No message may be under way for
-   * longer. So a write that a client may retry for more than half of it is refused; the other half
-   * is for late messages. Default: 600,000.
+   * The time between the two surveys that precede the removal of a tombstone. No message may be in
+   * flight for longer than this. A write that a client may retry for more than half of this time is
+   * therefore rejected; the other half allows for delayed messages. Default: 600,000.
    */
   readonly graceMs?: number;
-  /** Limits the speed at which stores are read to find damage. */
+  /** Limits the rate at which stores are read to detect corruption. */
   readonly scrub?: ScrubSettings;
 }
 
@@ -55,7 +56,9 @@ export class Repairs {
     this.#budget = budget;
   }
 
-  /** Opens a keyspace, or the store that replaces its previous one. Throws EngineError. */
+  /**
+   * Opens repair for a keyspace, or for a store that replaces its previous one. Throws EngineError.
+   */
   async open(
     parts: Omit<KeyspaceRepairParts, "budget" | "confirmMs" | "graceMs" | "runtime">,
   ): Promise<KeyspaceRepair> {
@@ -72,7 +75,7 @@ export class Repairs {
     return repair;
   }
 
-  /** The settings of a rebuild. */
+  /** The settings that apply to a rebuild. */
   get limits(): Pick<AntiEntropySettings, "longestWriteMs"> {
     const { longestWriteMs } = this.#settings;
     return longestWriteMs === undefined ? {} : { longestWriteMs };
@@ -86,7 +89,7 @@ export class Repairs {
     return this.#settings.graceMs ?? GRACE_MS;
   }
 
-  /** Begins to compare replicas, once all keyspaces are served. */
+  /** Starts comparing replicas. Call it once all keyspaces are being served. */
   start(isUp: (node: NodeId) => boolean, watch: (work: Promise<unknown>) => void): void {
     const { intervalMs } = this.#settings;
     const keyspaces = [...this.#keyspaces.keys()].map((name) => this.#scheduled(name));
@@ -97,17 +100,17 @@ export class Repairs {
     this.#schedule.refresh();
   }
 
-  /** Adopts another ring, or another store. */
+  /** Updates the schedule after the ring has changed or a store was replaced. */
   refresh(): void {
     this.#schedule?.refresh();
   }
 
-  /** Compares everything with this node soon, since it was down. */
+  /** Schedules immediate comparisons with a node that has been down. */
   hurry(node: NodeId): void {
     this.#schedule?.hurry(node);
   }
 
-  /** Handles a message of another node. Throws ClusterError CLUSTER_MESSAGE. */
+  /** Handles a message from another node. Throws ClusterError CLUSTER_MESSAGE. */
   receive(from: NodeId, keyspace: string, payload: Uint8Array): void {
     this.#keyspaces.get(keyspace)?.receive(from, payload);
   }
@@ -116,7 +119,7 @@ export class Repairs {
     return [...this.#keyspaces.values()];
   }
 
-  /** Estimated bytes of the keys that belong to this node by the ring. */
+  /** The estimated size of the keys that the ring assigns to this node. */
   get ownBytes(): number {
     return this.keyspaces.reduce((sum, keyspace) => sum + keyspace.ownBytes, 0);
   }
@@ -126,7 +129,7 @@ export class Repairs {
     for (const repair of this.#keyspaces.values()) repair.stop();
   }
 
-  /** The keyspace with whatever store it has at the time. */
+  /** Returns a view of the keyspace that always uses its current store. */
   #scheduled(name: string): ScheduledKeyspace {
     const repair = (): KeyspaceRepair => this.#keyspaces.get(name)!;
     return {

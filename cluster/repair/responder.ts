@@ -1,10 +1,10 @@
-// Answers questions of other nodes about a partition (repair-messages.ts). It keeps no state
-// between two questions.
+// Responds to other nodes' repair requests about a partition (repair-messages.ts). It keeps no
+// state between requests.
 //
 // Invariants:
-//  I1. Only a node with the same ring and replica rule gets an answer, and only while the index is
-//      ready. Otherwise keys would look as if they were missing here.
-//  I2. An answer covers all offsets that were asked for, up to the `end` that it names.
+//  I1. A request is served only if its sender has the same ring and replication rule, and only
+//      while the index is ready. Otherwise keys would appear to be missing here.
+//  I2. A response covers all requested offsets up to the `end` that it states.
 
 import { EngineError } from "../../engines/errors.ts";
 import { positionOf } from "../ring/ring.ts";
@@ -21,17 +21,18 @@ import {
   type RepairReply,
 } from "./repair-messages.ts";
 
-/** The size of keys and versions in an answer; only a single key may exceed it. */
+/** The size limit for the keys and versions in a response. Only a single key may exceed it. */
 const ANSWER_BYTES = 128 * 1024;
-/** Half of the limit of a message, since all keys at one offset go into the same answer. */
+/** Half the limit of a message, because all keys at one offset must go into the same response. */
 const ANSWER_HASHES = HASHES_MAX / 2;
-/** If the budget has a longer debt, questions are answered with `busy`. */
+/** If the budget needs longer than this to repay its debt, requests get a `busy` reply. */
 const DEBT_MAX_MS = 100;
 
 interface ResponderParts {
   readonly local: LocalReplica;
   readonly budget: ByteBudget;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -42,12 +43,12 @@ export class Responder {
     this.#parts = parts;
   }
 
-  /** @param bytes the length of the question. */
+  /** @param bytes the encoded size of the request */
   receive(from: NodeId, question: RepairQuestion, bytes: number): void {
     const { budget, watch } = this.#parts;
     const { number } = question;
-    // The bytes of the question are charged later: otherwise one that is longer than the allowed
-    // debt would never be answered.
+    // The request's own bytes are charged only after this check. Otherwise a request larger than
+    // the allowed debt would never be served.
     const { debtMs } = budget;
     if (debtMs > DEBT_MAX_MS) {
       this.#send(from, { kind: "busy", number, waitMs: Math.ceil(debtMs) });
@@ -68,7 +69,7 @@ export class Responder {
     send(to, payload);
   }
 
-  /** Returns why the question cannot be answered; undefined if it can (I1). */
+  /** Returns the reason for refusing the request, or undefined if it can be served (I1). */
   #whyRefused({ plan, partition }: RepairQuestion): "other-plan" | "not-ready" | undefined {
     const { index, plan: planOf } = this.#parts.local;
     const { epoch, rule } = planOf();
@@ -162,7 +163,7 @@ export class Responder {
   async #reap(question: RepairQuestion<"survey" | "drop">): Promise<RepairReply> {
     const { witness, wholeness } = this.#parts.local;
     const { number } = question;
-    // A damaged store of this node may still bring back a version that is older than the delete.
+    // A corrupt store on this node may still yield a version that is older than the delete.
     if (witness === undefined || wholeness?.() === "rebuilding") {
       return { kind: "refused", number, reason: "not-ready" };
     }

@@ -1,18 +1,18 @@
 // Decides which partition is compared with which other replica, and when.
 //
 // Steps:
-//  1. A pair is a partition and another replica of it. Each pair is due once per interval. At first
-//     the pairs are spread over one interval at random.
-//  2. Of the pairs that are due, the one that has waited longest begins, unless `exchangesMax`
-//     comparisons are running, or one with the same node.
-//  3. The pair is due again an interval later, give or take a tenth; sooner if the comparison did
-//     not come to its end.
+//  1. A pair consists of a partition and one of its other replicas. Each pair is due once per
+//     interval. Initially the pairs are spread randomly over one interval.
+//  2. The pair that has been due for longest is compared next, unless `exchangesMax` comparisons
+//     are running or a comparison with the same node is running.
+//  3. The pair is due again one interval later, plus or minus 10%, or sooner if the comparison did
+//     not complete.
 //
 // Invariants:
-//  I1. Only one of the two nodes of a pair begins, so that nothing is compared twice. Which one it
-//      is depends on the partition, so that both share the work. After `hurry` the other one begins
-//      too.
-//  I2. A pair is not compared again while it is being compared.
+//  I1. Only one of the two nodes of a pair initiates comparisons, so that nothing is compared
+//      twice. The initiator depends on the partition, so that both nodes share the work. After
+//      `expedite`, the other node initiates a comparison too.
+//  I2. A pair has at most one comparison running at a time.
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { ComparisonReport } from "./events.ts";
@@ -21,16 +21,16 @@ import type { Partition } from "./key-index.ts";
 interface ScheduleOptions {
   /** The time between two comparisons of a pair. Default: 600,000. */
   readonly intervalMs?: number;
-  /** The time after a comparison that did not complete. Default: 10,000. */
+  /** The delay before an incomplete comparison is retried. Default: 10,000. */
   readonly retryMs?: number;
-  /** The maximum number of comparisons that this node begins at the same time. Default: 2. */
+  /** The maximum number of concurrent comparisons initiated by this node. Default: 2. */
   readonly exchangesMax?: number;
 }
 
 export interface ScheduledKeyspace {
   readonly name: string;
   readonly partitions: () => readonly Partition[];
-  /** Returns all nodes that hold the partition now or soon. */
+  /** Returns all current and pending replicas of the partition. */
   readonly replicasOf: (partition: Partition) => readonly NodeId[];
   readonly exchange: (peer: NodeId, partition: Partition) => Promise<ComparisonReport>;
 }
@@ -39,6 +39,7 @@ interface ScheduleParts {
   readonly runtime: Runtime;
   readonly keyspaces: readonly ScheduledKeyspace[];
   readonly isUp: (node: NodeId) => boolean;
+  /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -46,7 +47,7 @@ interface Pair {
   readonly keyspace: ScheduledKeyspace;
   readonly partition: Partition;
   readonly peer: NodeId;
-  /** Whether this node is the one that begins (I1). */
+  /** Whether this node initiates the comparisons of this pair (I1). */
   readonly isOurs: boolean;
   dueMs: number;
   isRunning: boolean;
@@ -66,7 +67,7 @@ export class Schedule {
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
-  /** Nothing begins before the first `refresh`. */
+  /** No comparison starts before the first call of `refresh`. */
   constructor(parts: ScheduleParts, options: ScheduleOptions = {}) {
     this.#parts = parts;
     this.#intervalMs = options.intervalMs ?? 600_000;
@@ -79,7 +80,9 @@ export class Schedule {
     this.#cancelTimer?.();
   }
 
-  /** Reads the partitions and replicas of a new ring. Pairs that stay keep their time. */
+  /**
+   * Reloads the partitions and replicas after a ring change. Unchanged pairs keep their due time.
+   */
   refresh(): void {
     const { runtime, keyspaces } = this.#parts;
     const old = new Map(this.#pairs.map((pair) => [nameOf(pair), pair]));
@@ -101,7 +104,7 @@ export class Schedule {
     this.#next();
   }
 
-  /** Compares everything with this node soon, since it was down, or refused hints. */
+  /** Makes all pairs with this node due now, because it was down or hints for it were refused. */
   hurry(node: NodeId): void {
     for (const pair of this.#pairs) if (pair.peer === node) pair.dueMs = this.#later(0);
     this.#next();
@@ -111,7 +114,7 @@ export class Schedule {
     return this.#parts.runtime.clock.nowMs() + delayMs;
   }
 
-  /** Begins pairs that are due, and sets a timer for the next one. */
+  /** Starts the comparisons that are due, and sets a timer for the next one. */
   #next(): void {
     const { runtime, isUp } = this.#parts;
     this.#cancelTimer?.();
@@ -121,7 +124,7 @@ export class Schedule {
       if (pair === undefined) return;
       const waitMs = pair.dueMs - this.#later(0);
       if (waitMs > 0) {
-        // Whole milliseconds, since a clock may be coarser than what is left.
+        // Round up to a millisecond, because the clock may be coarser than the remaining time.
         this.#cancelTimer = runtime.timers.after(Math.ceil(waitMs), () => this.#next());
         return;
       }
@@ -159,9 +162,9 @@ export class Schedule {
   }
 }
 
-/** Whether `node` is the one of the two that begins (I1). */
+/** Whether `node`, rather than `peer`, initiates the comparisons of this partition (I1). */
 function beginsAt({ to }: Partition, node: NodeId, peer: NodeId): boolean {
-  // The ends of equal partitions differ in their high bits only, so all bits are mixed.
+  // The ends of equal-sized partitions differ only in their high bits, so all bits are mixed.
   const isSwapped = Math.imul(to, 0x9e3779b1) >>> 31 === 1;
   return node < peer !== isSwapped;
 }

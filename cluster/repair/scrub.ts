@@ -1,22 +1,24 @@
-// The scrub reads the whole store, slowly and repeatedly, to find damage before a client does. Hash
-// trees do not see it, since they are made of versions and not of values.
+// The scrub reads the entire store, slowly and repeatedly, to detect corruption before a client
+// runs into it. Hash trees cannot detect it, because they are built from versions rather than
+// values.
 //
 // Steps of a round:
-//  1. Read the records of the data engine in the order of keys, as fast as a budget of the scrub
-//     allows. Each must be a valid set of versions, and have the hash that the key index has.
-//  2. Where the engine reports damage, read the keys there one by one to learn which are damaged.
-//     If not even the keys can be listed, the round ends.
-//  3. Go through the key index: each of its keys must have a record.
+//  1. Read the records of the data engine in key order, as fast as the scrub's byte budget allows.
+//     Each record must be a valid set of versions, and its hash must match the key index.
+//  2. Where the engine reports corruption, read the keys one by one to find the affected ones. If
+//     even the keys cannot be listed, the round ends.
+//  3. Scan the key index: each of its keys must have a record.
 //
-// Writes go on meanwhile, so a record that differs from the index is read again before it counts.
+// Writes continue during the scrub, so a record that differs from the index is read again before it
+// is reported.
 //
-// What happens then (`Scrubber`): when the engine itself reports damage, its store is replaced
-// (store-keeper.ts). For any other finding only this key is lost: a malformed record is removed,
-// the index is corrected, and the store counts as incomplete until it was compared with the other
+// `Scrubber` acts on the findings. If the engine itself reports corruption, its store is replaced
+// (store-keeper.ts). Any other finding affects only one key: a malformed record is removed, the
+// index is corrected, and the store counts as incomplete until it has been compared with the other
 // replicas (rebuild.ts).
 //
-// Downside: the scrub reads through the engine, so it does not see damage in files whose content
-// the engine has in memory. `verify` of the engine does.
+// Limitation: the scrub reads through the engine, so it misses corruption in files whose content
+// the engine holds in memory. The engine's `verify` detects that.
 
 import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -31,11 +33,11 @@ import { isDamage } from "./store-keeper.ts";
 import type { VersionIndex } from "./version-index.ts";
 
 /**
- * - `damaged`: the engine reports ENGINE_CORRUPTION for the key `after`, when `to` equals it.
- *   Otherwise `to` is undefined, and no key beyond `after` could be listed.
- * - `malformed`: the record of the key is no valid set of versions.
- * - `other-hash`: the index has another hash of the key, or none.
- * - `lost`: the index has the key, and the data engine does not.
+ * - `damaged`: if `to` equals `after`, the engine reports ENGINE_CORRUPTION for that key. Otherwise
+ *   `to` is undefined, and no key beyond `after` could be listed.
+ * - `malformed`: the key's record is not a valid set of versions.
+ * - `other-hash`: the index has a different hash for the key, or no entry.
+ * - `lost`: the key is in the index but not in the data engine.
  */
 export type Finding =
   | {
@@ -51,7 +53,7 @@ interface ScrubParts {
   readonly runtime: Runtime;
   readonly data: Engine;
   readonly index: VersionIndex;
-  /** A budget for the scrub alone. */
+  /** A byte budget that only the scrub uses. */
   readonly budget: ByteBudget;
   /** Throws VERSION_STATE for a malformed record, as `versions.read` does. */
   readonly check: (record: Uint8Array) => void;
@@ -62,12 +64,12 @@ interface ScrubReport {
   readonly records: number;
   readonly bytes: number;
   readonly findings: number;
-  /** Whether every record was read, or reported as damaged. */
+  /** Whether the round was complete: every record was either read or reported as damaged. */
   readonly isWhole: boolean;
 }
 
 const SLICE_RECORDS = 256;
-/** How often a key that keeps changing is compared with the index. */
+/** How many times a key that keeps changing is compared with the index. */
 const LOOKS = 4;
 
 export class Scrub {
@@ -76,7 +78,7 @@ export class Scrub {
   #counts = { records: 0, bytes: 0, findings: 0 };
   #isStopped = false;
 
-  /** @param after the `position` of an earlier scrub, from which the first round goes on. */
+  /** @param after the `position` of an earlier scrub, from which the first round resumes */
   constructor(parts: ScrubParts, after?: Uint8Array) {
     this.#parts = parts;
     this.#after = after;
@@ -92,8 +94,8 @@ export class Scrub {
   }
 
   /**
-   * Does one round, or the rest of one that ended early. ENGINE_CORRUPTION is a finding. Throws any
-   * other EngineError; then the next round goes on from here.
+   * Runs one round, or the remainder of an interrupted round. ENGINE_CORRUPTION is reported as a
+   * finding. Any other EngineError is thrown, and the next round resumes from the same position.
    */
   async round(): Promise<ScrubReport> {
     this.#counts = { records: 0, bytes: 0, findings: 0 };
@@ -119,7 +121,7 @@ export class Scrub {
     this.#parts.onFinding(finding);
   }
 
-  /** Does step 1 for some records. Returns false at the end of the store. */
+  /** Checks the next slice of records (step 1). Returns false at the end of the store. */
   async #slice(): Promise<boolean> {
     const { records } = this.#counts;
     let bytes = 0;
@@ -152,7 +154,7 @@ export class Scrub {
     }
   }
 
-  /** Does step 2 for the records after the last one that was read. */
+  /** Reads the records of the next slice one by one, to find the corrupt ones (step 2). */
   async #oneByOne(): Promise<"more" | "end" | "unlisted"> {
     const { data } = this.#parts;
     const keys: Uint8Array[] = [];
@@ -213,7 +215,7 @@ export class Scrub {
     return false;
   }
 
-  /** Does step 3. */
+  /** Reports the keys that are in the index but have no record (step 3). */
   async #findLost(): Promise<void> {
     const { index, data } = this.#parts;
     for (const partition of index.partitions) {
@@ -247,7 +249,7 @@ export class Scrub {
 
 const DAMAGED = new Uint8Array(0);
 
-/** Returns DAMAGED for a damaged record, which step 1 has reported. */
+/** Returns the placeholder DAMAGED for a corrupt record, which step 1 has already reported. */
 async function readIfSound(data: Engine, key: Uint8Array): Promise<Uint8Array | undefined> {
   try {
     return await data.get(key);
@@ -260,11 +262,11 @@ async function readIfSound(data: Engine, key: Uint8Array): Promise<Uint8Array | 
 const BYTES_PER_SECOND = 1024 * 1024;
 const REST_MS = 600_000;
 
-/** Limits the speed at which a store is read for damage. */
+/** Limits the rate at which a store is read to detect corruption. */
 export interface ScrubSettings {
   /** Default: 1 MiB. */
   readonly bytesPerSecond?: number;
-  /** The time from the end of a round to the next one. Default: 600,000. */
+  /** The time from the end of one round to the start of the next. Default: 600,000. */
   readonly restMs?: number;
 }
 
@@ -330,7 +332,7 @@ export class Scrubber {
     if (finding.kind === "damaged") return;
     const { index, replica, completeness, onLost } = this.#parts;
     try {
-      // This comes first: from now on other replicas answer reads.
+      // Mark the store as incomplete first, so that other replicas serve reads from now on.
       completeness.lose();
       if (finding.kind === "malformed") await replica.discard(finding.key);
       index.doubt(finding.key);

@@ -1,18 +1,21 @@
-// The folder of a store has everything that must be lost together: the data, the epochs of its
-// writes, the index, and a mark if the store is whole (completeness.ts). A damaged store stays in
-// its folder for inspection, and the next one gets another folder.
+// A store's folder holds everything that must be lost together: the data, the epochs of its writes,
+// the index, and the marker files. A corrupt store stays in its folder for inspection, and its
+// replacement gets a new folder.
 //
 //   keyspaces/data      the first store
-//   keyspaces/data~2    the one that took its place; the highest number counts
-//     data/ epochs/ index/ WHOLE SERVED REBUILD
+//   keyspaces/data~2    its replacement; the store with the highest number is the current one
+//     data/ epochs/ index/
+//     WHOLE             the completeness marker: the store has all its data (completeness.ts)
+//     SERVED            the store has been complete at some point
+//     REBUILD           the progress of a rebuild (rebuild-progress.ts)
 //
-// A store that was set aside gets a note: DAMAGED; or OUTDATED when others have taken over its
-// keys, so that it must never be read again.
+// A store that is set aside gets a note file: DAMAGED if it is corrupt, or OUTDATED if other nodes
+// have taken over its keys, in which case it must never be read again.
 //
 // Invariants:
-//  I1. Only the store with the highest number may have the mark.
-//  I2. The note OUTDATED is durable before another store counts.
-//  I3. The progress of a rebuild (REBUILD) is removed whenever the mark is written or removed.
+//  I1. Only the store with the highest number may have the completeness marker.
+//  I2. The OUTDATED note is durable before another store becomes the current one.
+//  I3. REBUILD is removed whenever the completeness marker is written or removed.
 
 import path from "node:path";
 import { ignoreIoErrors, ioError } from "../../engines/errors.ts";
@@ -55,18 +58,20 @@ export class StoreFolder {
     return path.join(this.dir, DATA);
   }
 
-  /** Whether a store before this one was set aside. */
+  /** Whether this store replaces an earlier one that was set aside. */
   get isSuccessor(): boolean {
     return this.#number > 1;
   }
 
-  /** Whether the store has the mark, and any data. Throws EngineError. */
+  /**
+   * Whether the store has the completeness marker and a non-empty data folder. Throws EngineError.
+   */
   isMarked(): boolean {
     try {
       const isThere = readReplaced(this.#files, this.dir, MARK) !== undefined;
       return isThere && !isEmptyFolder(this.#files, this.dataDir);
     } catch (error) {
-      throw ioError(error, "cannot tell whether a replica is whole", this.dir);
+      throw ioError(error, "cannot read the completeness marker of a replica", this.dir);
     }
   }
 
@@ -80,7 +85,9 @@ export class StoreFolder {
     }
   }
 
-  /** Saves progress whose data is durable. An I/O error only costs work after a restart. */
+  /**
+   * Saves the progress, whose data must be durable. An I/O error only costs work after a restart.
+   */
   writeProgress(progress: Uint8Array): void {
     ignoreIoErrors(() => replaceFile(this.#files, this.dir, PROGRESS, progress));
   }
@@ -90,14 +97,14 @@ export class StoreFolder {
     if (this.#files.existsSync(file)) this.#files.removeSync(file);
   }
 
-  /** Whether this store or an earlier one ever had the mark. */
+  /** Whether this store or an earlier one ever had the completeness marker. */
   get hasHistory(): boolean {
     return this.#number > 1 || this.#hasServed(this.dir);
   }
 
   /**
-   * The data folders of damaged stores that may hold what no store after them had, the newest
-   * first, back to the last store that was whole.
+   * Returns the data folders of the corrupt stores that may hold data that no later store received.
+   * The list starts with the newest store and goes back to the last one that was complete.
    */
   remains(): string[] {
     const found: string[] = [];
@@ -114,7 +121,7 @@ export class StoreFolder {
     return this.#files.existsSync(path.join(dir, HISTORY));
   }
 
-  /** Writes the mark, which is durable afterwards. Throws EngineError. */
+  /** Durably writes the completeness marker. Throws EngineError. */
   mark(): void {
     const encoder = new TextEncoder();
     try {
@@ -125,11 +132,11 @@ export class StoreFolder {
       }
       replaceFile(this.#files, this.dir, MARK, encoder.encode(MARK_TEXT));
     } catch (error) {
-      throw ioError(error, "cannot mark a replica as whole", this.dir);
+      throw ioError(error, "cannot mark a replica as complete", this.dir);
     }
   }
 
-  /** Removes the mark and the progress of a rebuild, durably. Throws EngineError. */
+  /** Durably removes the completeness marker and the rebuild progress. Throws EngineError. */
   unmark(): void {
     const files = this.#files;
     try {
@@ -138,11 +145,13 @@ export class StoreFolder {
       files.removeSync(path.join(this.dir, MARK));
       files.syncDirSync(this.dir);
     } catch (error) {
-      throw ioError(error, "cannot take away the mark of a replica", this.dir);
+      throw ioError(error, "cannot remove the completeness marker of a replica", this.dir);
     }
   }
 
-  /** Returns whether the disk has room. Without it, a closed store could not be opened again. */
+  /**
+   * Returns whether the disk has free space, without which a closed store could not be reopened.
+   */
   hasRoom(): boolean {
     const probe = path.join(this.dir, "ROOM.tmp");
     try {
@@ -155,15 +164,15 @@ export class StoreFolder {
       }
       return true;
     } catch (error) {
-      ioError(error, "cannot try whether there is room", probe);
+      ioError(error, "cannot check for free disk space", probe);
       return false;
     }
   }
 
   /**
-   * Begins the next store, which is empty. The one before must be closed; if it `isDamaged`, its
-   * readable records may still be used. Returns its folder. If this throws an EngineError, nothing
-   * has changed but the mark and a note.
+   * Sets the current store aside, returns its folder, and switches to a new, empty store. The old
+   * store must be closed. If `isDamaged`, its readable records may still be salvaged. If this
+   * throws an EngineError, only the completeness marker and the note file have changed.
    */
   setAside({ message }: Error, isDamaged: boolean): string {
     const before = this.dir;

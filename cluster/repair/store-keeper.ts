@@ -1,15 +1,16 @@
-// Keeps a store open whose engine may fail for good. An engine that refuses writes is closed and
-// opened again. A damaged store is set aside, and an empty one takes its place.
+// Keeps a store available even if its engine fails permanently. An engine that rejects writes is
+// closed and reopened. A corrupt store is set aside and replaced by an empty one.
 //
 // Steps after a failure:
-//  1. If the disk may be full, wait until it has room. Until then the store answers reads.
+//  1. If the disk may be full, wait until it has free space. Meanwhile the store still serves
+//     reads.
 //  2. Close the store. Requests that still use it fail with ENGINE_CLOSED.
-//  3. If data are damaged, set the folder aside.
-//  4. Open the store that is in the folder now, and try again until that succeeds.
+//  3. If the data is corrupt, set the store's folder aside.
+//  4. Open the current store, and retry until that succeeds.
 //
 // Invariants:
-//  I1. One store of a folder is open at a time.
-//  I2. A store is only set aside if an empty one can be filled again.
+//  I1. At most one store in a folder is open at a time.
+//  I2. A store is set aside only if other nodes can refill its empty replacement.
 
 import assert from "node:assert";
 import type {
@@ -32,13 +33,13 @@ import type { StoreFolder } from "./store-folder.ts";
 const RETRY_MS = 1000;
 
 export interface KeptStore {
-  /** Ends all work in the background. */
+  /** Stops all background work. */
   stop(): void;
-  /** Closes everything, also after an error; rejects with the first one. */
+  /** Closes everything even if an error occurs, and then rejects with the first error. */
   close(): Promise<void>;
 }
 
-/** Called by a store whose engine has failed for good. `isLost`: its data is damaged. */
+/** Called by a store whose engine has failed permanently. `isCorrupt` means that data was lost. */
 export type OnFailure = (error: EngineError, isLost: boolean) => void;
 
 export interface StoreKeeperParts<S extends KeptStore> {
@@ -46,12 +47,13 @@ export interface StoreKeeperParts<S extends KeptStore> {
   /** The name of the store in events. */
   readonly name: string;
   readonly folder: StoreFolder;
-  /** Whether other nodes can fill an empty store (I2). */
+  /** Whether other nodes can refill an empty store (I2). */
   readonly isRefillable: boolean;
-  /** Throws EngineError; then nothing is left open. */
+  /** Opens the store. If it throws EngineError, it must leave nothing open. */
   readonly open: (folder: StoreFolder, onFailure: OnFailure) => Promise<S>;
-  /** Called with each store that replaces another one. */
+  /** Called with each store that was reopened or that replaces an earlier one. */
   readonly onReopened: (store: S) => void;
+  /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent: (event: StoreHealthEvent) => void;
 }
@@ -63,7 +65,9 @@ export class StoreKeeper<S extends KeptStore> {
   /** Defined while the store is being replaced. */
   #renewing: Promise<void> | undefined;
   #isStopped = false;
-  /** The number of the last opening; failures of earlier ones are ignored. */
+  /**
+   * Counts attempts to open a store. Only failures of the most recently opened store are handled.
+   */
   #openings = 0;
   #lastDamage = "";
 
@@ -72,20 +76,20 @@ export class StoreKeeper<S extends KeptStore> {
     this.#pauses = new Pauses(parts.runtime);
   }
 
-  /** The open store, or the last one. Available only after `open`. */
+  /** The open store or, during a replacement, the previous one. Available only after `open`. */
   get current(): S {
-    assert(this.#store !== undefined, "I1: a store was opened");
+    assert(this.#store !== undefined, "I1: the store has not been opened yet");
     return this.#store;
   }
 
   /** Throws EngineError. */
   async open(): Promise<S> {
-    assert(this.#store === undefined, "I1: it is opened once");
+    assert(this.#store === undefined, "I1: the store must be opened only once");
     this.#store = await this.#openSound();
     return this.#store;
   }
 
-  /** Replaces a sound store by an empty one. Settles when that is open, or the node stops. */
+  /** Replaces an intact store with an empty one. Resolves when that is open or the node stops. */
   async beginAnew(reason: Error): Promise<void> {
     await this.#renewing;
     if (this.#isStopped) return;
@@ -101,14 +105,14 @@ export class StoreKeeper<S extends KeptStore> {
     this.#store?.stop();
   }
 
-  /** Closes everything, also after an error; rejects with the first one. */
+  /** Closes everything even if an error occurs, and then rejects with the first error. */
   async close(): Promise<void> {
     this.stop();
     await this.#renewing;
     await this.#store?.close();
   }
 
-  /** Opens the store, or an empty one if it is damaged and can be filled again. */
+  /** Opens the store. If it is corrupt and can be refilled, opens an empty replacement instead. */
   async #openSound(): Promise<S> {
     const { folder, open, isRefillable } = this.#parts;
     for (;;) {
@@ -138,10 +142,10 @@ export class StoreKeeper<S extends KeptStore> {
     watch(this.#renewing);
   }
 
-  /** @param aside the reason to set the store aside; undefined to reopen it */
+  /** @param discardReason the reason for setting the store aside, or undefined to just reopen it */
   async #renew(aside: Error | undefined): Promise<void> {
     const { folder, onReopened } = this.#parts;
-    // Step 1. The first pause lets the call end that reported the failure.
+    // Step 1. The first pause lets the call that reported the failure return.
     await this.#pauses.pause(0);
     while (!this.#isStopped && aside === undefined && !folder.hasRoom())
       await this.#pauses.pause(RETRY_MS);
@@ -154,7 +158,7 @@ export class StoreKeeper<S extends KeptStore> {
     if (!this.#isStopped) onReopened(store);
   }
 
-  /** Does steps 3 and 4. Resolves with undefined if the node stops before. */
+  /** Performs steps 3 and 4. Resolves to undefined if the node stops first. */
   async #reopen(aside: Error | undefined): Promise<S | undefined> {
     for (let isAside = aside === undefined; !this.#isStopped; ) {
       try {
@@ -169,7 +173,7 @@ export class StoreKeeper<S extends KeptStore> {
     return undefined;
   }
 
-  /** Reports each damaged place once, since every read of it fails. */
+  /** Reports a corrupt location only once, although every read of it fails. */
   #tellDamage({ file, offset, message }: EngineError): void {
     const { name: store, runtime, onEvent } = this.#parts;
     const place = `${file} ${offset}`;
@@ -203,7 +207,7 @@ export interface EngineStoreParts {
   readonly onClosing?: (() => void) | undefined;
 }
 
-/** A store that is a single engine: of data, hints or votes. */
+/** A store that consists of a single engine, which holds data, hints or consensus votes. */
 export class EngineStore implements KeptStore {
   readonly engine: Engine;
   /** The folder for files that must be lost together with the data. */
@@ -239,12 +243,12 @@ export class EngineStore implements KeptStore {
 }
 
 /**
- * An engine that reports the failures from which it does not recover by itself: damage, and a state
- * in which it refuses writes. A full disk is not one of them, since writes resume when there is
- * room.
+ * An engine wrapper that reports the failures from which the engine cannot recover by itself:
+ * corruption, and becoming read-only. A full disk is not such a failure, because writes resume once
+ * there is free space.
  *
- * Hot: a call that answers at once allocates nothing here, and the promise that writers share gets
- * one handler.
+ * Hot path: a call that completes synchronously allocates nothing here, and a promise that several
+ * writers share gets only one handler.
  */
 export class WatchedEngine implements Engine {
   readonly name: Engine["name"];
@@ -255,7 +259,7 @@ export class WatchedEngine implements Engine {
   /** The promise of the last write. */
   #writing: Promise<void> | undefined;
 
-  /** `onFailure` may be called several times, and within any call. */
+  /** `onFailure` may be called several times, and from within any engine call. */
   constructor(engine: Engine, onFailure: (error: EngineError) => void) {
     this.#engine = engine;
     this.#onFailure = onFailure;
@@ -359,7 +363,7 @@ export class WatchedEngine implements Engine {
   #written(written: MaybePromise<void>): MaybePromise<void> {
     if (written === undefined || written === this.#writing) return written;
     this.#writing = written;
-    // Writers see the error by themselves, since they wait for the same promise.
+    // Writers await the same promise, so they still receive the error.
     written.catch(this.#note);
     return written;
   }
@@ -374,7 +378,7 @@ export class WatchedEngine implements Engine {
   };
 }
 
-/** Whether an engine does not recover by itself from this error. */
+/** Whether the engine cannot recover from this error by itself. */
 export function isFatal(error: unknown): error is EngineError {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
   return error instanceof EngineError && codes.includes(error.code);

@@ -1,14 +1,14 @@
-// Keeps the key index and the hash trees of one keyspace in step with its data engine. The replica
-// reports every change here, in the same turn in which its engine applied it.
+// Keeps the key index and the hash trees of one keyspace in sync with its data engine. The replica
+// reports every change here, in the same event-loop tick in which the engine applied it.
 //
-// Two things can make a single entry wrong: a group commit fails, and the engine takes back writes
-// that it had already shown; or a record cannot be read. Such a key is in doubt, and is looked up
-// again (`DoubtfulKeys`). When the engine of the index itself fails, the whole index is built
-// again.
+// A single entry can become wrong in two ways: a group commit fails, and the engine rolls back
+// writes that were already visible; or a record cannot be read. Such a key is "in doubt" until it
+// has been looked up again (`DoubtfulKeys`). If the index's own engine fails, the entire index is
+// rebuilt.
 //
 // Invariants:
-//  I1. While `isReady`, the index has the hash of what the data engine shows of each key, and each
-//      tree is the sum of its part of the index, at every moment.
+//  I1. Whenever `isReady` is true, the index holds the hash of the visible record of each key, and
+//      each tree is the sum of its part of the index.
 //  I2. While a key is in doubt, the index is not ready.
 //  I3. Nothing changes after `stop`.
 
@@ -35,15 +35,18 @@ export interface VersionIndexParts {
   readonly runtime: Runtime;
   /** The records that the replica stores (versioning/replica-versions.ts), by key. */
   readonly data: Engine;
-  /** The engine of the key index. Fastest at durability `memory` with `writeGrouping` one. */
+  /**
+   * The engine that stores the key index. It is fastest at durability `memory`, with the
+   * `writeGrouping` setting "one".
+   */
   readonly engine: Engine;
   /** The partitions of the ring, which cover each position once (`partitionsOf`). */
   readonly partitions: readonly Partition[];
-  /** Gets work that goes on in the background; an error there stops the node. */
+  /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
-/** The hash of a key, and its position, counted from the first one of its partition. */
+/** The hash of a key, and the key's ring position relative to the start of its partition. */
 interface HashAtOffset {
   readonly offset: number;
   readonly hash: number;
@@ -73,7 +76,7 @@ export class VersionIndex {
   readonly #trees: PartitionTrees;
   readonly #doubtful: DoubtfulKeys;
   readonly #undurable: UndurableWrites;
-  /** Called for each key that has only tombstones left, with their hash. */
+  /** Called for each key that has only tombstones left, with the hash of those tombstones. */
   onDeleted: ((position: number, key: Uint8Array, hash: number) => void) | undefined;
   #build: IndexBuild | undefined;
   #state: State = "new";
@@ -95,12 +98,12 @@ export class VersionIndex {
   }
 
   /**
-   * Must be called before the first change. `saved` are the trees that `IndexFolder.claim`
-   * returned. Without them, or if the data engine has another number of keys, the index is built
-   * again while writes go on, and is not ready until then.
+   * Must be called before the first change. `saved` holds the trees that `IndexFolder.claim`
+   * returned. If they are missing, or if their key count differs from the data engine's, the index
+   * is rebuilt concurrently with writes, and is not ready until that finishes.
    */
   async start(saved: readonly HashTree[] | undefined): Promise<void> {
-    assert(this.#state === "new", "an index starts once");
+    assert(this.#state === "new", "the index must be started only once");
     if (saved !== undefined && (await this.#isOf(saved))) {
       this.#state = "complete";
       this.#trees.open(saved);
@@ -116,7 +119,7 @@ export class VersionIndex {
     return this.#state === "complete" && this.#doubtful.count === 0;
   }
 
-  /** Keys of all partitions whose tree is built. */
+  /** The number of keys in all partitions whose tree has been built. */
   get keys(): number {
     return this.#trees.keys;
   }
@@ -133,7 +136,7 @@ export class VersionIndex {
     return this.#trees.partitionOf(position);
   }
 
-  /** Keys that were written to the partition since the start, or since the ring changed. */
+  /** Returns the number of keys written to the partition since startup or the last ring change. */
   putsOf(partition: Partition): number {
     return this.#trees.putsOf(partition);
   }
@@ -143,7 +146,9 @@ export class VersionIndex {
     return this.#trees.treeOf(partition);
   }
 
-  /** Adopts the partitions of another ring. Trees of new partitions are built from the index. */
+  /**
+   * Switches to the partitions of a new ring. Trees for new partitions are built from the index.
+   */
   setPartitions(partitions: readonly Partition[]): void {
     this.#trees.setPartitions(partitions);
   }
@@ -153,7 +158,7 @@ export class VersionIndex {
     return this.#index.get(positionOf(key), key);
   }
 
-  /** Like `KeyHashIndex.visit`, after all changes until now. Throws EngineError. */
+  /** Like `KeyHashIndex.visit`, but first waits for all pending changes. Throws EngineError. */
   async visit(
     partition: Partition,
     spans: readonly Span[],
@@ -166,8 +171,8 @@ export class VersionIndex {
   }
 
   /**
-   * Copies the entries at some offsets, in their order, up to a limit. Keys at the same offset stay
-   * together, so that a list may be longer than its limit. Throws EngineError.
+   * Returns copies of the entries in the given spans, in offset order, up to the limits. Keys at
+   * the same offset are never split, so the list may exceed a limit. Throws EngineError.
    */
   async list(
     partition: Partition,
@@ -193,10 +198,10 @@ export class VersionIndex {
   }
 
   /**
-   * The replica calls this in the turn in which its engine stored or removed a record.
-   * @param before The record until now; undefined for none.
-   * @param after The record from now on; undefined for none.
-   * @param written What the engine's `put` returned: it may still fail, and undo what it showed.
+   * The replica calls this in the event-loop tick in which its engine stored or removed a record.
+   * @param before The previous record, or undefined if there was none.
+   * @param after The new record, or undefined if it was removed.
+   * @param written The result of the engine's `put`, which may still fail and roll the write back.
    */
   stored(
     key: Uint8Array,
@@ -204,10 +209,10 @@ export class VersionIndex {
     after: Uint8Array | undefined,
     written: MaybePromise<void>,
   ): void {
-    assert(this.#state !== "stopped", "I3: nothing changes after stop");
+    assert(this.#state !== "stopped", "I3: the index must not change after stop");
     const position = positionOf(key);
-    // When a commit has failed and its writers do not know yet, `before` may be older than the
-    // index.
+    // If a commit has failed and its writers have not been notified yet, `before` may be older than
+    // the index entry.
     const isUnsure = this.#undurable.mayHave(position);
     if (written !== undefined) this.#undurable.add(position, key, written);
     if (!this.#keeps(key) || this.#doubtful.sees(key)) return;
@@ -217,7 +222,7 @@ export class VersionIndex {
     else this.#apply(position, key, was, now);
   }
 
-  /** Looks a key up again, since the index may no longer say what is stored. */
+  /** Schedules a new lookup of a key whose index entry may no longer match its stored record. */
   doubt(key: Uint8Array): void {
     if (this.#parts.runtime.probes.isPlanted("entropy-doubt-ignored")) return;
     if (this.#keeps(key)) this.#doubtful.add(key);
@@ -240,7 +245,7 @@ export class VersionIndex {
     return trees;
   }
 
-  /** Returns whether the index contains an entry for such a key now. */
+  /** Returns whether the index currently covers this key. A running build covers only some keys. */
   #keeps(key: Uint8Array): boolean {
     if (this.#state === "complete") return true;
     return this.#state === "building" && this.#build!.covers(key);
@@ -257,6 +262,7 @@ export class VersionIndex {
     return hash === undefined ? undefined : this.#kept(hash);
   }
 
+  /** Returns the hash unchanged, unless a simulation has injected a bug to test its checkers. */
   #kept(hash: number): number {
     const { probes } = this.#parts.runtime;
     return isDeletedHash(hash) && probes.isPlanted("entropy-omits-deletes") ? NO_HASH : hash;
@@ -270,7 +276,7 @@ export class VersionIndex {
         this.#apply(position, key, before, after);
         return;
       }
-      // The key is looked up again below, which waits for the engine.
+      // The key is put in doubt below, and that second lookup waits for the engine.
       before.catch(() => {});
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
@@ -285,7 +291,9 @@ export class VersionIndex {
     if (isDeletedHash(after)) this.onDeleted?.(position, key, after);
   }
 
-  /** Returns whether the data engine has as many keys as the trees: it may have been emptied. */
+  /**
+   * Returns whether the data engine has as many keys as the saved trees. It may have been emptied.
+   */
   async #isOf(saved: readonly HashTree[]): Promise<boolean> {
     const keys = saved.reduce((sum, tree) => sum + tree.keys, 0);
     const { data } = this.#parts;
@@ -345,8 +353,8 @@ export class VersionIndex {
 }
 
 /**
- * Returns the offsets at which two lists do not have the same hashes in the same order. Both are in
- * the order of offsets, and of keys at one offset.
+ * Returns the offsets at which two lists do not have the same hashes in the same order. Both lists
+ * must be sorted by offset, and by key within an offset.
  */
 export function differingOffsets(a: readonly HashAtOffset[], b: readonly HashAtOffset[]): number[] {
   const differing: number[] = [];
@@ -367,7 +375,7 @@ export function differingOffsets(a: readonly HashAtOffset[], b: readonly HashAtO
   return differing;
 }
 
-/** The number of cells, a power of two. */
+/** The number of buckets in the counting filter of UndurableWrites. Must be a power of two. */
 const CELLS = 4096;
 
 /** The writes of one group commit. */
@@ -377,15 +385,15 @@ interface Commit {
 }
 
 /**
- * Writes that the data engine shows already, and has not committed yet. When the commit fails, the
- * engine takes them back, and each key is reported once.
+ * Tracks writes that are already visible in the data engine but not yet committed. If the commit
+ * fails, the engine rolls them back, and each key is reported once.
  *
- * Hot: writers of one commit share a promise (engines/engine.ts, R4), so that one handler serves
- * them all.
+ * Hot path: the writers of one commit share a promise (rule R4 in engines/engine.ts), so one
+ * handler serves them all.
  */
 class UndurableWrites {
   readonly #onFailed: (key: Uint8Array) => void;
-  /** The number of such writes, by the low bits of their position. */
+  /** The number of uncommitted writes, bucketed by the low bits of their ring position. */
   readonly #cells = new Uint32Array(CELLS);
   #last: Commit | undefined;
   #lastPromise: Promise<void> | undefined;
@@ -399,7 +407,7 @@ class UndurableWrites {
     return this.#count;
   }
 
-  /** True for the position of every such write, and for few others. */
+  /** True for the position of every uncommitted write. False positives are possible but rare. */
   mayHave(position: number): boolean {
     return this.#count > 0 && this.#cells[position & (CELLS - 1)]! > 0;
   }

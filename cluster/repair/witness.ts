@@ -1,12 +1,14 @@
-// Answers whether tombstones may be removed (reaper.ts), and removes them.
+// The responding side of tombstone removal (reaper.ts): confirms tombstones in surveys, and removes
+// them on request.
 //
 // Invariants:
-//  I1. The answer has a term, which changes with every gap in what this node knows: a start, a time
-//      in which it stood still, keys of the partition that it handed to others. So if two answers
-//      have the same term, no older version was here in between.
-//  I2. Before the second answer, everything is made durable: no loss of power can bring back what
-//      was here before.
-//  I3. Only versions are removed that have the hash which all nodes have confirmed.
+//  I1. Each response carries a term: a number that changes whenever this node can no longer rule
+//      out that an older version exists. That is the case after a restart, after a stall of the
+//      process, and after keys of the partition were transferred to other nodes. If two responses
+//      have the same term, this node held no older version in between.
+//  I2. All writes are made durable before the response to the second survey, so that a power loss
+//      cannot bring back older versions.
+//  I3. Versions are removed only if they have the hash that all nodes confirmed.
 
 import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -25,13 +27,13 @@ interface WitnessParts {
   readonly replica: Pick<Replica, "drop">;
   /** Makes all writes durable. Throws EngineError. */
   readonly flush: () => MaybePromise<void>;
-  /** Whether this node is a full replica of the partition. */
+  /** Whether this node is a primary replica of the partition. */
   readonly isPrimary: (partition: Partition) => boolean;
-  /** The minimum time between the two questions about a key. */
+  /** The minimum time between the two surveys of a key. */
   readonly graceMs: number;
 }
 
-/** The hash of a key that has only tombstones. */
+/** A key that has only tombstones, and the hash of those tombstones. */
 export interface Tombstone {
   readonly key: Uint8Array;
   readonly hash: number;
@@ -43,26 +45,26 @@ export class Witness {
   readonly #parts: WitnessParts;
   #lastTerm: number;
   #term: number;
-  /** The term of each partition that differs from `#term`, by the end of the partition. */
+  /** The partitions whose term differs from `#term`, keyed by their end position. */
   readonly #terms = new Map<number, number>();
   #flushedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: WitnessParts) {
     this.#parts = parts;
     const { random, clock } = parts.runtime;
-    // With the time in it, the term differs from that of an earlier store of the same process.
+    // Adding the time makes the term differ from that of an earlier store in the same process.
     const openedUs = Math.ceil(1000 * clock.nowMs());
     this.#lastTerm = 1 + random.split("terms").nextBelow(TERM_BOUND) + openedUs;
     this.#term = this.#lastTerm;
   }
 
-  /** Called after this node stood still, since its messages may be late beyond all assumptions. */
+  /** Starts a new term after the process stalled, which may delay its messages beyond any limit. */
   interrupt(): void {
     this.#term = ++this.#lastTerm;
     this.#terms.clear();
   }
 
-  /** Called when keys of the partition were sent to other nodes, and copies may be on their way. */
+  /** Starts a new term for a partition whose keys were sent to other nodes and may be in flight. */
   gave({ to }: Partition): void {
     this.#terms.set(to, ++this.#lastTerm);
   }
@@ -79,7 +81,8 @@ export class Witness {
     if (tombstones.length === 0 && index.treeOf(partition)?.keys !== 0) doubted.push(0);
     for (const [i, { key, hash }] of tombstones.entries()) {
       const held = await index.hashOf(key);
-      // At the second question, a replica may have removed the key for a node that then died.
+      // By the second survey, a replica may already have removed the key at the request of a node
+      // that then crashed.
       const isConfirmed = isOurs ? held === hash || (isLast && held === NO_HASH) : held === NO_HASH;
       if (!isConfirmed) doubted.push(i);
     }
@@ -87,7 +90,9 @@ export class Witness {
     return { term: this.#terms.get(partition.to) ?? this.#term, doubted };
   }
 
-  /** Removes all tombstones concurrently, since they may share a sync. Returns how many failed. */
+  /**
+   * Removes the tombstones concurrently, so that they can share an fsync. Returns how many failed.
+   */
   async drop(tombstones: readonly Tombstone[]): Promise<number> {
     const { replica, runtime } = this.#parts;
     const isMistaken = runtime.probes.isPlanted("reap-whatever-is-there");

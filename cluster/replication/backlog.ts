@@ -1,45 +1,47 @@
-// The hints that a node keeps for one other node, in memory, with their counters. The hints on disk
-// are in hint-store.ts.
+// The in-memory list of the hints that this node holds for one target node, with their counters.
+// hint-store.ts stores the hints on disk.
 //
 // Invariants:
 //  I1. stored = delivered + expired + superseded + pending, after every change.
-//  I2. Hints are in the order in which their keys were first kept; keeping a key again does not
-//      move it.
+//  I2. Hints are ordered by the time at which their key was first hinted. Storing another hint for
+//      the same key does not change its position.
 
 import assert from "node:assert";
 import type { NodeId } from "../runtime.ts";
 
 /**
- * How a hint ended.
+ * The reason why a hint was removed.
  *
  * - `delivered`: the target has the versions.
  * - `expired`: the target was down for too long. All other owners of the key have the versions, and
- *   anti-entropy brings them to the target.
- * - `superseded`: another hint replaced it: a newer one of the same key for the same target, or
- *   those for the key's new owners.
+ *   anti-entropy will copy them to the target.
+ * - `superseded`: it was replaced, either by a newer hint for the same key and target, or by hints
+ *   for the key's new owners.
  */
 export type HintEnd = "delivered" | "expired" | "superseded";
 
-/** Counts since the node started. */
+/** Hint counters since the node started. */
 export interface HintAccount {
-  /** Hints left by an earlier run, or kept by this one; keeping a key again counts again. */
+  /** Hints loaded at startup or stored since. Each new hint for the same key counts again. */
   readonly stored: number;
   readonly delivered: number;
   readonly expired: number;
   readonly superseded: number;
   readonly pending: number;
-  /** Writes without a hint, since a limit was reached. */
+  /** Writes for which no hint was stored because a limit had been reached. */
   readonly refused: number;
-  /** The size of pending hints: names, and versions that are only here because of them. */
+  /**
+   * The size of the pending hints: their names, plus versions that are stored only for their sake.
+   */
   readonly bytes: number;
 }
 
 export interface KeptHint {
   readonly sinceMs: number;
   copyBytes: number;
-  /** A new number each time that the key is kept. */
+  /** A sequence number that changes each time a hint is stored for the key. */
   addition: number;
-  /** Running writes that store the versions of the hint. */
+  /** The number of in-flight writes that are storing the hint's versions. */
   writes: number;
 }
 
@@ -55,13 +57,13 @@ export const NO_HINTS: HintAccount = {
 
 export class Backlog {
   readonly #target: NodeId;
-  /** Hints by key, as `textOf` gives it. */
+  /** The hints, keyed by keyspace and key as formatted in hint-store.ts. */
   #hints = new Map<string, KeptHint>();
   #stored = 0;
   #refused = 0;
   #bytes = 0;
   readonly #ended: Record<HintEnd, number> = { delivered: 0, expired: 0, superseded: 0 };
-  /** The account reported last. */
+  /** The counters as they were last reported. */
   #told = NO_HINTS;
 
   constructor(target: NodeId) {
@@ -82,7 +84,9 @@ export class Backlog {
     return this.#bytes;
   }
 
-  /** Returns the change of the account since the last call; undefined for none. */
+  /**
+   * Returns the change in the counters since the last call, or undefined if nothing has changed.
+   */
   news(): HintAccount | undefined {
     const [now, told] = [this.account, this.#told];
     const news = {
@@ -97,7 +101,7 @@ export class Backlog {
     return { ...news, pending: now.pending, bytes: now.bytes };
   }
 
-  /** The time of the oldest hint; undefined without hints. */
+  /** The time at which the oldest hint was stored, or undefined if there are no hints. */
   get sinceMs(): number | undefined {
     return this.#hints.values().next().value?.sinceMs;
   }
@@ -111,7 +115,7 @@ export class Backlog {
     return this.#hints.entries();
   }
 
-  /** @param sinceMs used only for a new key */
+  /** @param sinceMs ignored if the key already has a hint */
   add(key: string, sinceMs: number, copyBytes: number, addition: number): KeptHint {
     this.#stored++;
     let kept = this.#hints.get(key);
@@ -131,14 +135,14 @@ export class Backlog {
 
   remove(key: string, end: HintEnd): void {
     const kept = this.#hints.get(key);
-    assert(kept !== undefined, "I1: what ends was there");
+    assert(kept !== undefined, "I1: only a pending hint can be removed");
     this.#hints.delete(key);
     this.#bytes -= this.bytesOf(key, kept.copyBytes);
     this.#ended[end]++;
     this.#check();
   }
 
-  /** Returns the size of a hint: its name, and versions that are only here because of it. */
+  /** Returns the size of a hint: its name, plus versions that are stored only for its sake. */
   bytesOf(key: string, copyBytes: number): number {
     return this.#target.length + key.length + copyBytes;
   }
@@ -156,7 +160,10 @@ export class Backlog {
   #check(): void {
     const { delivered, expired, superseded } = this.#ended;
     const ended = delivered + expired + superseded;
-    assert(this.#stored === ended + this.#hints.size, "I1: the account is even");
+    assert(
+      this.#stored === ended + this.#hints.size,
+      "I1: stored hints must equal removed plus pending hints",
+    );
   }
 }
 
@@ -173,8 +180,8 @@ export function addAccounts(a: HintAccount, b: HintAccount): HintAccount {
 }
 
 /**
- * Reported about once a second for each node whose hints have changed. The counts are those since
- * the last event; `pending` and `bytes` are current.
+ * Emitted about once a second for each node whose hints have changed. The counts cover the time
+ * since the previous event; `pending` and `bytes` are current values.
  */
 export interface HintsEvent extends HintAccount {
   readonly kind: "hints";

@@ -1,8 +1,8 @@
-// The consistency that a request asks for, and the quorum that it needs.
+// The consistency level of a request, and the quorum that it requires.
 //
-// Levels are those of Cassandra: QUORUM is a majority of all replicas, LOCAL_QUORUM a majority in
-// the coordinator's data centre, and EACH_QUORUM a majority in every data centre. Or a request
-// gives numbers: R or W, and PR or PW for how many of those must be primaries.
+// The levels are Cassandra's: QUORUM is a majority of all replicas, LOCAL_QUORUM a majority in the
+// coordinator's data centre, and EACH_QUORUM a majority in every data centre. Alternatively a
+// request specifies numbers: R or W, and PR or PW for how many of those replicas must be primaries.
 
 import type { NodeId } from "../runtime.ts";
 
@@ -26,26 +26,28 @@ export interface Consistency {
   readonly primaries?: number;
 }
 
-/** The consistency of the read that precedes a write. ANY is for writes only. */
+/** Returns the consistency for the read that precedes a write. ANY is valid only for writes. */
 export function toReadable(consistency: Consistency): Consistency {
   return consistency.level === "ANY" ? { ...consistency, level: "ONE" } : consistency;
 }
 
-/** The nodes that must have answered; all conditions must be met. */
+/** The responses that a request requires. All conditions must be met. */
 export interface QuorumNeed {
-  /** The number of different nodes, in any data centre; 0 for ANY, which accepts a hint. */
+  /** The number of distinct nodes in any data centre; 0 for ANY, where a hint is sufficient. */
   readonly nodes: number;
-  /** The number of different primaries. */
+  /** The number of distinct primaries. */
   readonly primaries: number;
   readonly perDc: readonly { readonly dc: string; readonly nodes: number }[];
 }
 
-/** A node that a request asks, and its role for the key. */
+/** A node that a request is sent to, and its role for the key. */
 export interface Contact {
   readonly node: NodeId;
   readonly dc: string;
-  /** `pending`: a future replica, which takes writes and raises the number of required answers. */
+  /**
+   * `pending` is a future replica: it receives writes, and raises the required number of responses.
+   */
   readonly role: "primary" | "fallback" | "pending";
-  /** The primary for which a fallback keeps the write. */
+  /** For a fallback: the primary on whose behalf it stores the write. */
   readonly standsInFor?: NodeId;
 }

@@ -1,10 +1,11 @@
-// A node as a process: its port, its streams to other nodes, its stores, and the node itself.
+// Runs a node as a process: its port, its streams to other nodes, its stores, and the node itself.
 //
-// Steps of a start:
-//  1. It opens its port, so that others can reach it while it starts.
+// Startup:
+//  1. The process opens its port, so that other nodes can reach it while it starts.
 //  2. It contacts the other founding nodes, or a seed of an existing cluster.
-//  3. The node opens its stores and serves (node.ts); then it reports itself healthy.
-// To stop, it reports itself unhealthy, drains, closes its stores, and closes the port last.
+//  3. The node opens its stores and begins to serve (node.ts); then it reports itself healthy.
+// To stop, the process reports itself unhealthy, drains, closes its stores, and closes the port
+// last.
 
 import assert from "node:assert";
 import type { Server } from "node:http";
@@ -36,34 +37,35 @@ const SEEDS_EVERY_MS = 500;
 
 interface ProcessParts {
   readonly config: NodeConfig;
-  /** The runtime of this node without the network, which this class creates. */
+  /** The node's runtime without the network, which `NodeProcess` creates. */
   readonly runtime: Omit<Runtime, "network">;
+  /** Schedules work for a later tick of the event loop. */
   readonly turns: Turns;
-  /** The same on all nodes, as the first ring is drawn from it. */
+  /** Must have the same seed on all nodes, because each node derives the initial ring from it. */
   readonly ringRandom: RandomStream;
   readonly engine: EngineModule;
-  /** Starts and ends other nodes. Without it, this node never scales the cluster. */
+  /** Starts and stops other nodes. Without a provider, this node never scales the cluster. */
   readonly provider?: Provider;
   readonly onEvent: (event: NodeEvent) => void;
-  /** Gets warnings for the operator, one line each. */
+  /** Receives warnings for the operator, one line each. */
   readonly warn: (text: string) => void;
   /** Called when the node cannot continue. */
   readonly onFailure: (error: unknown) => void;
   /** Aborts the wait for seeds, which has no timeout. Opening stores is never interrupted. */
   readonly signal?: AbortSignal;
-  /** Called when a client has asked the process to stop. */
+  /** Called when a client requests that the process stop. */
   readonly onDrain: () => void;
 }
 
 export class NodeProcess {
-  /** The address at which others reach the node. */
+  /** The address at which other nodes and clients reach this node. */
   readonly address: string;
   readonly #parts: ProcessParts;
   readonly #security: Security;
   readonly #server: GrpcServer;
   readonly #network: GrpcNetwork;
   readonly #unary: UnaryNetwork | undefined;
-  /** The engine of each keyspace that was opened last. */
+  /** The most recently opened engine of each keyspace. */
   readonly #engines = new Map<string, Engine>();
   readonly #keyspaces: readonly Keyspace[];
   #node: ClusterNode | undefined;
@@ -103,13 +105,16 @@ export class NodeProcess {
     this.#unary = isUnary ? new UnaryNetwork(baseline) : undefined;
   }
 
-  /** Throws ClusterError and EngineError, CLUSTER_CLOSED after `signal`; then all is closed. */
+  /**
+   * Starts a node. On failure, closes everything that it opened.
+   * @throws ClusterError, with CLUSTER_CLOSED if `signal` aborted the start; EngineError
+   */
   static async start(parts: ProcessParts): Promise<NodeProcess> {
     const { config, runtime } = parts;
     const security = securityOf(config, runtime.files);
     if (security.access.isProofKnownToClients) {
-      const what = "with fewer than two `tokens` a client can pass as a node";
-      parts.warn(`${what}: add one that no client gets, or give \`tls\``);
+      const what = "with fewer than two `tokens`, a client can impersonate a node";
+      parts.warn(`${what}: add a token that no client uses, or set \`tls\``);
     }
     const server = new GrpcServer({
       ...security,
@@ -117,12 +122,14 @@ export class NodeProcess {
       connectionsMax: config.connectionsMax,
       cluster: config.cluster,
       messageBytesMax: config.requestBytesMax,
-      onRefused: (peer, why) => parts.warn(`${peer} was sent away: ${why}`),
+      onRefused: (peer, why) => parts.warn(`rejected ${peer}: ${why}`),
     });
     const port = await server.listen(config.listen);
     const address = reachableAt(config, port);
     if (isWildcard(address)) {
-      parts.warn(`others cannot reach ${address}: give \`advertise\`, an address of this machine`);
+      parts.warn(
+        `other nodes cannot reach ${address}: set \`advertise\` to an address of this machine`,
+      );
     }
     const started = new NodeProcess(parts, server, address, security);
     try {
@@ -136,7 +143,7 @@ export class NodeProcess {
 
   /** The running node. */
   get node(): ClusterNode {
-    assert(this.#node !== undefined, "there is a node once it has started");
+    assert(this.#node !== undefined, "the node is accessed only after it has been created");
     return this.#node;
   }
 
@@ -175,7 +182,8 @@ export class NodeProcess {
       }),
     );
     if (config.http !== undefined) {
-      // Loaded here, since it takes a tenth of the start, and most nodes serve no page.
+      // Imported lazily: loading it takes a tenth of the startup time, and most nodes serve no
+      // HTTP.
       const { metricsOf, serveHttp } = await import("./http.ts");
       const metrics = metricsOf(node, { cluster, node: id });
       const shown = { files: runtime.files, metrics, status: () => statusOfNode(admin) };
@@ -204,10 +212,11 @@ export class NodeProcess {
     return failures.filter((failure) => failure !== undefined).map(String);
   }
 
-  /** Copies each keyspace to a folder of its own. Throws EngineError and ClusterError. */
+  /** Checkpoints each keyspace into its own directory. Throws EngineError and ClusterError. */
   async #snapshot(name: string): Promise<void> {
     if (!NODE_NAME.test(name)) {
-      const message = `${JSON.stringify(name)} is no name: letters, digits and "._-", up to 64`;
+      const message =
+        `invalid snapshot name ${JSON.stringify(name)}: use 1 ` + 'to 64 letters, digits or "._-"';
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     const dir = path.join(this.#parts.config.dir, "snapshots", name);
@@ -216,7 +225,7 @@ export class NodeProcess {
     }
   }
 
-  /** Closes everything, and rejects with the first error of a store. */
+  /** Closes everything. Rejects with the first error from closing a store. */
   async stop(): Promise<void> {
     this.#server.isServing = false;
     this.#http?.close();
@@ -240,7 +249,10 @@ function nodeParts(
   const { cluster, dir, nodes, requestsMax, requestBytesMax, upkeepBytesPerSecond } = config;
   const { antiEntropySeconds, hintWindowSeconds, autoscale, failureDetector } = config;
   if (autoscale !== undefined && provider === undefined) {
-    warn("autoscale: nobody here starts nodes; others decide, started by `cluster up`");
+    warn(
+      "autoscale: this node cannot start other nodes; scaling is left " +
+        "to the nodes started by `cluster up`",
+    );
   }
   const founders = nodes.map(({ id, dc, rack = id, capacity }) => ({ id, dc, rack, capacity }));
   const isFounder = founders.some(({ id }) => id === config.id);
@@ -263,8 +275,9 @@ function nodeParts(
 }
 
 /**
- * Founding nodes know each other from their settings, and connect when needed. A joining node needs
- * one seed that answers; a refusal ends the start.
+ * Returns the seeds that this node joins through. Founding nodes need none: they have each other's
+ * addresses in their settings, and connect on demand. A joining node retries until at least one
+ * seed responds; if no seed accepts it and one refuses it, startup fails.
  */
 async function meetSeeds(parts: ProcessParts, network: GrpcNetwork): Promise<readonly NodeId[]> {
   const { config, runtime, warn, signal } = parts;
@@ -279,17 +292,17 @@ async function meetSeeds(parts: ProcessParts, network: GrpcNetwork): Promise<rea
     const refused = reasons.find(({ code }) => code === "CLUSTER_REFUSED");
     if (refused !== undefined) throw refused;
     if (round === 0)
-      warn(`no seed answers yet: ${reasons.map(({ message }) => message).join("; ")}`);
+      warn(`no seed has responded yet: ${reasons.map(({ message }) => message).join("; ")}`);
     await new Promise<void>((resolve) => void runtime.timers.after(SEEDS_EVERY_MS, resolve));
   }
-  throw new ClusterError("CLUSTER_CLOSED", "it was stopped while it waited for a seed");
+  throw new ClusterError("CLUSTER_CLOSED", "the node was stopped while waiting for a seed");
 }
 
-/** Enough for even shares, even if the cluster grows to four times as many nodes. */
+/** Enough to spread the data evenly, even if the cluster grows to four times as many nodes. */
 const PARTITIONS_PER_NODE = 32;
 
 /**
- * The first ring of a cluster. Every node computes the same ring from the same list.
+ * Creates the initial ring of a cluster. Every node computes the same ring from the same list.
  *
  * @throws RingError
  */

@@ -1,7 +1,8 @@
-// The access control of a node, and its own identity.
+// Loads a node's access control and its own TLS identity.
 //
+// Invariants:
 //  I1. Without TLS a node listens only on loopback addresses, also for its status page: on a
-//      network, others could read and change the traffic, or pose as a node.
+//      network, an attacker could read and modify the traffic, or impersonate a node.
 
 import { ChannelCredentials } from "@grpc/grpc-js";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
@@ -16,7 +17,7 @@ export interface Security {
   readonly client: ChannelCredentials;
 }
 
-/** PowerShell marks UTF-16 files with this byte-order mark. */
+/** Encodings by byte-order mark, in hex. PowerShell writes UTF-16 files with such a mark. */
 const UTF_16: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-16be" };
 
 const LOOPBACK = /^(127(\.\d+){3}|localhost|\[::1\]):/;
@@ -28,8 +29,9 @@ export function securityOf(config: NodeConfig, files: FileSystem): Security {
   if (tls === undefined) {
     const open = [listen, http].find((address) => !isLoopback(address));
     if (open !== undefined) {
-      const cure = "give `tls`, which `ringbench certs` makes, or listen on 127.0.0.1";
-      const message = `${open} can be reached by others, and there is no TLS: ${cure}`;
+      const cure = "set `tls` (create certificates with `ringbench certs`), or listen on 127.0.0.1";
+      const message =
+        `${open} is reachable from other machines, but TLS ` + `is not configured: ${cure}`;
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     return { access, client: ChannelCredentials.createInsecure() };
@@ -49,11 +51,11 @@ export function isLoopback(address: string): boolean {
 function textOf(files: FileSystem, setting: string, file: string): string {
   try {
     const bytes = files.readFileSync(file);
-    // Invalid bytes are accepted, since existing files have them in comments.
+    // Invalid bytes are tolerated, because existing files have them in comments.
     const encoding = UTF_16[Buffer.from(bytes.subarray(0, 2)).toString("hex")] ?? "utf-8";
     return new TextDecoder(encoding).decode(bytes);
   } catch (error) {
     const why = (error as Error).message;
-    throw new ClusterError("CLUSTER_SETTINGS", `${setting}: ${file} cannot be read: ${why}`);
+    throw new ClusterError("CLUSTER_SETTINGS", `${setting}: cannot read ${file}: ${why}`);
   }
 }

@@ -1,4 +1,4 @@
-// Reduces a failing plan to fewer faults and operations, as long as it still fails.
+// Shrinks a failing plan to fewer faults and operations, as long as it still fails.
 //
 // Steps:
 //  1. Find approximately the shortest prefix of the operations that fails, by bisection. This makes
@@ -11,7 +11,7 @@
 import assert from "node:assert";
 import type { SeedPlan } from "./scenario.ts";
 
-/** Indexes into the lists of the original plan, ascending. */
+/** The faults and operations to keep, as ascending indexes into the lists of the original plan. */
 export interface KeptPart {
   readonly faults: readonly number[];
   readonly operations: readonly number[];
@@ -19,9 +19,9 @@ export interface KeptPart {
 
 export interface Shrunk {
   readonly kept: KeptPart;
-  /** The number of runs. */
+  /** The number of runs that the search made. */
   readonly attempts: number;
-  /** Whether the search reached its limit, so that `kept` may not be minimal. */
+  /** Whether the search reached its limit on runs, in which case `kept` may not be minimal. */
   readonly isStopped: boolean;
 }
 
@@ -29,11 +29,11 @@ export function keepAll(plan: SeedPlan): KeptPart {
   return { faults: [...plan.faults.keys()], operations: [...plan.operations.keys()] };
 }
 
-/** The plan with only these faults and operations. */
+/** Returns the plan with only the kept faults and operations. */
 export function reduce(plan: SeedPlan, kept: KeptPart): SeedPlan {
   const pick = <T>(items: readonly T[], indexes: readonly number[]): T[] =>
     indexes.map((index) => {
-      assert(index < items.length, "what is kept is in the plan");
+      assert(index < items.length, "a kept index must be within the plan");
       return items[index]!;
     });
   return {
@@ -43,7 +43,10 @@ export function reduce(plan: SeedPlan, kept: KeptPart): SeedPlan {
   };
 }
 
-/** `fails` runs a plan, and must be true for the complete one. Ends after `attemptsMax` runs. */
+/**
+ * Searches for a smaller plan that still fails, with at most `attemptsMax` runs. `fails` runs a
+ * plan, and must return true for the original plan.
+ */
 export async function shrinkPlan(
   plan: SeedPlan,
   fails: (plan: SeedPlan) => Promise<boolean>,
@@ -71,7 +74,7 @@ export async function shrinkPlan(
   return { kept, attempts, isStopped };
 }
 
-/** The shortest prefix that fails, to within a sixteenth of the list. */
+/** Finds the shortest prefix that fails, to within a sixteenth of the list. */
 async function shortestBeginning(
   items: readonly number[],
   fails: (items: readonly number[]) => Promise<boolean>,

@@ -1,4 +1,4 @@
-// Runs a scenario with many seeds: creates a plan from each seed, runs it, and reduces failing
+// Runs a scenario with many seeds: creates a plan from each seed, runs it, and shrinks failing
 // plans.
 
 import type { HistoryEvent } from "../checking/history.ts";
@@ -14,32 +14,34 @@ import { RunTrace } from "./world/trace.ts";
 export interface SimulationOptions {
   readonly scenario: Scenario;
   readonly seeds: readonly number[];
-  /** The virtual time with faults per seed. */
+  /** The duration of the chaos phase per seed, in virtual minutes. */
   readonly minutes: number;
-  /** The name of a planted bug of the scenario. */
+  /** The name of one of the scenario's planted bugs: deliberate bugs that test the checkers. */
   readonly planted?: string;
   /** Runs only these faults and operations of the plan; requires a single seed. */
   readonly kept?: KeptPart;
-  /** The maximum number of runs to reduce a failing plan; 0 disables this. */
+  /** The maximum number of runs spent on shrinking a failing plan; 0 disables shrinking. */
   readonly shrinkAttemptsMax: number;
   /** Returns the random stream of a seed. */
   readonly randomOf: (seed: number) => RandomStream;
-  /** Called after the run of each seed, before a failing plan is reduced. */
+  /** Called after the run of each seed, before a failing plan is shrunk. */
   readonly onSeed?: (seed: number, outcome: SeedOutcome) => void;
-  /** Called after each run that reduces a plan. */
+  /** Called after each run made while shrinking a plan. */
   readonly onAttempt?: (attempt: ShrinkAttempt) => void;
-  /** A clock in nanoseconds, for the runs of the seeds without those that reduce plans. */
+  /** A real-time clock in nanoseconds. It times the run of each seed, but not shrinking. */
   readonly now?: () => number;
   /** Called periodically during each run. */
   readonly onTime?: (seed: number, virtualMs: number) => void;
-  /** Called after each seed and during its run. True ends it all, without the unfinished seed. */
+  /**
+   * Polled during and after each run. True stops the simulation and discards the unfinished seed.
+   */
   readonly isInterrupted?: () => boolean;
 }
 
 export interface ShrinkAttempt {
   readonly seed: number;
   readonly checker: string;
-  /** The number of runs so far, from 1. */
+  /** The number of shrink runs so far, starting at 1. */
   readonly attempts: number;
   /** The plan of this run. */
   readonly plan: SeedPlan;
@@ -50,12 +52,12 @@ export interface SimulationViolation {
   readonly checker: string;
   readonly seed: number;
   readonly message: string;
-  /** The complete plan, and the part that is sufficient to fail, if that was searched for. */
+  /** The complete plan. `kept` is a subset that still fails, or undefined if it was not shrunk. */
   readonly plan: SeedPlan;
   readonly kept: KeptPart | undefined;
-  /** Whether the search reached its limit, so that a smaller part may be sufficient. */
+  /** Whether shrinking reached its limit on runs, in which case a smaller subset may also fail. */
   readonly isShrinkStopped: boolean;
-  /** The violation of the smallest plan, or of the requested part; else undefined. */
+  /** The violation in the shrunk plan or in the requested subset; undefined if there is neither. */
   readonly shown: Shown | undefined;
 }
 
@@ -75,22 +77,22 @@ export interface SimulationResult {
   readonly faultsByKind: Record<string, number>;
   readonly marks: Record<string, number>;
   readonly envelope: Scenario["envelope"];
-  /** The maximum use of the envelope by any plan. */
+  /** The highest values that any plan reached of the fault limits in `envelope`. */
   readonly used: PlanUse;
   readonly measures: Measures;
   readonly violations: readonly SimulationViolation[];
-  /** The number of operations that each checker judged. */
+  /** The number of operations that each checker checked. */
   readonly checked: Record<string, number>;
-  /** The seeds in which reads were tried during the faults, and none succeeded. */
+  /** The seeds in which reads were attempted during the chaos phase, and all of them failed. */
   readonly seedsWithoutReads: readonly number[];
-  /** The duration of all runs including their judges, in nanoseconds; 0 without a clock. */
+  /** The duration of all runs including their checkers, in nanoseconds; 0 without a clock. */
   readonly runNs: number;
 }
 
 const MS_PER_HOUR = 3_600_000;
 const MS_PER_MINUTE = 60_000;
 
-/** Returns one digest, and sums, over all seeds in order. */
+/** Runs all seeds in order, and returns their combined digest, totals and violations. */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const trace = new RunTrace();
   const { marks = [] } = options.scenario;
@@ -109,8 +111,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     const { scenario, randomOf, minutes, now = () => 0 } = options;
     const drawn = drawPlan(scenario, randomOf(seed), minutes);
     const plan = options.kept === undefined ? drawn : reduce(drawn, options.kept);
-    // A plan beyond its envelope would prove nothing, so it must not run. Reduced plans stay
-    // within.
+    // A plan that exceeds the scenario's fault limits (its envelope) would prove nothing, so it
+    // must not run. Shrunk plans stay within the limits.
     used = worseUse(used, measurePlan(scenario, plan));
     const startNs = now();
     const outcome = await runPlan(options, seed, plan);
@@ -148,18 +150,18 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   };
 }
 
-/** Checks of reads pass trivially in such a run, so it must not be taken for evidence. */
+/** Read checks pass trivially if all reads failed, so such a run is not evidence of correctness. */
 function haveAllReadsFailed(history: readonly HistoryEvent[], chaosMs: number): boolean {
   const reads = history.filter(({ f, time }) => f === "get" && time < chaosMs * 1e6);
   return reads.length > 0 && !reads.some(({ type }) => type === "ok");
 }
 
-/** The plan of a seed; `random` is the random stream of the seed. */
+/** Generates the plan of a seed from `random`, the seed's random stream. */
 export function drawPlan(scenario: Scenario, random: RandomStream, minutes: number): SeedPlan {
   return scenario.draw(random.split("plan"), minutes * MS_PER_MINUTE);
 }
 
-/** Undefined when the run was interrupted. An error in the run becomes a violation. */
+/** Runs one plan. Returns undefined if interrupted. An error in the run becomes a violation. */
 async function runPlan(
   options: SimulationOptions,
   seed: number,
@@ -173,7 +175,7 @@ async function runPlan(
   try {
     const run = () => scenario.run(plan, randomOf(seed).split("run"), planted);
     const outcome = await whileWatched(watch, run);
-    // Judges run without turns of the event loop, so an interruption can only be noticed here.
+    // Checkers never yield to the event loop, so yield here to let an interrupt signal be handled.
     await realTurn();
     return outcome;
   } catch (error) {
@@ -181,7 +183,7 @@ async function runPlan(
   }
 }
 
-/** The first violation of each checker, with the smallest plan found for it. */
+/** Returns the first violation of each checker, with the smallest failing plan found for it. */
 async function violationsOf(
   options: SimulationOptions,
   seed: number,
@@ -220,7 +222,7 @@ async function violationsOf(
   return found;
 }
 
-/** The first violation of a checker in a run. */
+/** Returns the first violation of the given checker in a run, if any. */
 function shownBy({ verdicts, history }: SeedOutcome, checker: string): Shown | undefined {
   const failing = verdicts.find((it) => it.checker === checker && it.violations.length > 0);
   const first = failing?.violations[0];

@@ -1,18 +1,20 @@
-// Scenario: nodes are down for long, and others store hints for them.
+// Scenario: hinted handoff. Some nodes are down for a long time, and other nodes store hints for
+// them.
 //
-// Each seed has one of 18 configurations: N of 2 or 3 with R and W, in one or two data centres
-// (after Voldemort's LongHintedHandoffTest), always with sloppy quorums. Reads repair nothing, so
-// that before the audit replicas only have versions from writes and hints.
+// Each seed has one of 18 configurations: N of 2 or 3 with various R and W, in one or two data
+// centres (after Voldemort's LongHintedHandoffTest), always with sloppy quorums. Read repair is
+// off, so before the audit (the final read of every key) replicas receive versions only from writes
+// and hints.
 //
-// One seed in four has a low limit of hints per node: then writes are refused, and none is lost. In
-// another quarter hints expire early, and anti-entropy is enabled.
+// One seed in four has a low limit on hints per node: writes may then be rejected, but no
+// acknowledged write is lost. In another quarter of the seeds, hints expire early and anti-entropy
+// is enabled.
 //
-// Rules, besides those of hint-ledger.ts:
-//  C1. Before the audit, each acknowledged write is on as many replicas of its key as had to
-//      acknowledge it. Stand-ins count as acknowledgements, and must have delivered the write by
-//      then.
+// Rules checked, in addition to those in hint-ledger.ts:
+//  C1. Before the audit, each acknowledged write is on at least W replicas of its key. Fallback
+//      nodes count towards W when they acknowledge, so they must have delivered the write by then.
 //  B1. The number of keys with hints for a node never exceeds the limit.
-//  B2. Without a limit no hint is refused, and none expires before the end of its window.
+//  B2. Without a limit, no hint is rejected. No hint expires before the end of its window.
 //  B3. Some time after the last fault, no hints remain.
 
 import type { Verdict, Violation } from "../../checking/history.ts";
@@ -43,7 +45,7 @@ import type { Figures } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawNodes } from "../world/stores.ts";
 
-/** N in each data centre, R and W. */
+/** The quorum configurations, as [N per data centre, R, W]. */
 const QUORUMS = [
   ...([
     [2, 1, 1],
@@ -70,7 +72,7 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
   const own = random.split("shape");
   const [n, r, w] = QUORUMS[own.nextBelow(QUORUMS.length)]!;
   const centres = 1 + own.nextBelow(2);
-  // With this number of nodes there are enough stand-ins for two.
+  // N + 2 nodes per data centre leave enough fallback nodes for two replicas that are down.
   const nodes = drawNodes(random.split("nodes"), centres * (n + 2));
   const ids = nodes.map(({ id }) => id);
   const ringNodes = ids.map((id, i) => {
@@ -80,6 +82,7 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
   const bare: SimulatedCluster = {
     ringNodes,
     ...USUAL_CLUSTER,
+    // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
       replicas,
@@ -129,10 +132,10 @@ function drawLimits(
   }
 }
 
-/** All faults end this long before the end of the chaos. */
+/** All faults end at least this long before the end of the chaos phase. */
 const REST_MS = 500;
 const SLOWNESS_MIN = 200;
-/** Delays are up to seven seconds then, so that all messages arrive before the audit. */
+/** This slowdown factor delays messages by up to seven seconds, so all arrive before the audit. */
 const SLOWNESS_MAX = 1750;
 const DEATH_EVERY_MS = 5000;
 const DEATH_MAX_MS = 1500;
@@ -149,12 +152,12 @@ interface Absences {
 }
 
 /**
- * Draws the absences of nodes:
- *  1. One or two nodes are absent for a third to two thirds of the chaos, at most a minute, each in
- *     one of the states of Voldemort's LongHintedHandoffTest: dead, unreachable, too slow, or with
- *     a full disk.
- *  2. The others die now and then, one at a time, and soon return with their hints.
- *  3. In half of the seeds messages are lost, duplicated and reordered for a while.
+ * Draws the outages of nodes:
+ *  1. One or two nodes are unavailable for a third to two thirds of the chaos phase, at most a
+ *     minute, each in one of the states of Voldemort's LongHintedHandoffTest: dead, unreachable,
+ *     too slow, or with a full disk.
+ *  2. The other nodes crash occasionally, one at a time, and soon restart with their hints.
+ *  3. In half of the seeds, messages are lost, duplicated and reordered for a while.
  */
 function drawAbsences(random: RandomStream, nodes: readonly NodeId[], chaosMs: number): Absences {
   const away = new Set([nodes[random.nextBelow(nodes.length)]!, pick(random, nodes)]);
@@ -169,7 +172,7 @@ function drawAbsences(random: RandomStream, nodes: readonly NodeId[], chaosMs: n
   if (random.nextBelow(2) === 0) {
     const forMs = Math.floor(chaosMs / 4);
     const atMs = random.nextBelow(chaosMs - forMs - REST_MS);
-    // Both together would delay messages until after the audit.
+    // Reordering combined with a slow node would delay messages until after the audit.
     const reorderPercent = faults.some(({ kind }) => kind === "slow-node") ? 0 : 10;
     const shares = { lossPercent: 5, duplicatePercent: 5, reorderPercent };
     faults.push({ kind: "flaky", atMs, forMs, ...shares });
@@ -213,7 +216,7 @@ function pick<T>(random: RandomStream, of: readonly T[]): T {
   return of[random.nextBelow(of.length)]!;
 }
 
-/** Checks C1. */
+/** Checks rule C1 (see the top of this file). */
 function judgeCopies(
   { history, beforeAudit }: Pick<ClusterRun, "history" | "beforeAudit">,
   { ask, keyspace, hints }: SimulatedCluster,
@@ -221,12 +224,12 @@ function judgeCopies(
   const { held } = beforeAudit!;
   const n = Math.max(0, ...[...held.values()].map(({ length }) => length));
   const acknowledged = copiesOf(ask.write, keyspace.replicas);
-  // After a hint has expired, all replicas except the absent one have the write.
+  // After a hint has expired, all replicas except the unavailable one have the write.
   const copies = hints?.windowMs === undefined ? acknowledged : Math.min(acknowledged, n - 1);
   const lacking = new Map<string, { readonly violation: Violation; count: number }>();
   let operations = 0;
   for (let i = 0; i < n; i++) {
-    // Each replica is judged as if it were the only one.
+    // Check each replica as if it were the only one.
     const final = new Map([...held].map(([key, states]) => [key, states.slice(i, i + 1)]));
     const verdict = checkLostWrites(history, { conflicts: "siblings", final });
     operations = verdict.operations;
@@ -240,16 +243,18 @@ function judgeCopies(
   const violations = [...lacking.values()]
     .filter(({ count }) => n - count < copies)
     .map(({ violation, count }) => {
-      const message = `on ${n - count} replicas instead of ${copies}: ${violation.message}`;
+      const message =
+        `a write is on ${n - count} replicas, expected at least ` +
+        `${copies}: ${violation.message}`;
       return { ...violation, message };
     });
   return { checker: "copies", operations, violations, undecided: [] };
 }
 
-/** The maximum clock difference between two runs of a node, plus the delay of events. */
+/** The maximum clock difference between two incarnations of a node, plus the event delay. */
 const CLOCK_MS = 100;
 
-/** Checks B1 to B3. This checker counts removed hints as operations. */
+/** Checks rules B1 to B3 (see the top of this file). Each removed hint counts as one operation. */
 function judgeHintBounds(
   { hints, world, beforeAudit }: Pick<ClusterRun, "hints" | "world" | "beforeAudit">,
   limits: Partial<HintLimits> = {},
@@ -260,10 +265,12 @@ function judgeHintBounds(
     if (event.kind !== "hints") continue;
     const { node: target, pending, refused } = event;
     if (pending > countMax) {
-      messages.push(`${node} keeps ${pending} keys for ${target}, of ${countMax} at most`);
+      messages.push(
+        `${node} stores hints for ${pending} keys for ${target}, but the limit is ${countMax}`,
+      );
     }
     if (refused > 0 && limits.countMax === undefined) {
-      messages.push(`${node} refused ${refused} hints for ${target} without a bound`);
+      messages.push(`${node} rejected ${refused} hints for ${target} although no limit is set`);
     }
   }
   let operations = 0;
@@ -272,11 +279,12 @@ function judgeHintBounds(
     for (const { end, sinceMs, endMs, hint } of ended) {
       const ageMs = endMs - sinceMs;
       if (end !== "expired" || ageMs >= windowMs - CLOCK_MS) continue;
-      messages.push(`${node} gave a hint for ${hint.target} up after ${ageMs} ms`);
+      messages.push(`${node} expired a hint for ${hint.target} too early, after ${ageMs} ms`);
     }
   }
   const { waiting } = beforeAudit!;
-  if (waiting > 0) messages.push(`${waiting} hints wait although everybody is up`);
+  if (waiting > 0)
+    messages.push(`${waiting} hints are still undelivered although all nodes are up`);
   const violations = messages.map((message): Violation => ({ message, key: "", events: [] }));
   return { checker: "hint-bounds", operations, violations, undecided: [] };
 }
@@ -307,7 +315,7 @@ function countsOf(run: ClusterRun, { absences }: HintsPlan): Counts {
   };
 }
 
-/** Means per absence and per seed. */
+/** Averages the time to drain hints over the outages, and the peak size of hints over the seeds. */
 function figures(counts: Counts): Figures {
   const { seeds = 0, absences = 0, drainedMs = 0, bytesMax = 0, ...others } = counts;
   return {
@@ -320,26 +328,31 @@ function figures(counts: Counts): Figures {
 
 export const hintsScenario = clusterScenario({
   name: "hints",
-  description: "nodes are down for long, while others store hints for them and deliver them later",
+  description:
+    "nodes are down for a long time, while other nodes store hints for them and deliver them later",
   bugs: [
     {
       name: "copy-given-up-early",
-      description: "a copy is deleted despite a newer write",
+      description: "a fallback node deletes its copy of a key although a newer write has arrived",
     },
     {
       name: "hint-expired-alone",
-      description: "a hint expires, and no other owner gets the versions",
+      description: "a hint expires without its versions being sent to the key's other replicas",
     },
-    { name: "hint-refusal-is-done", description: "a node without room for a hint acknowledges it" },
+    {
+      name: "hint-refusal-is-done",
+      description: "a node that cannot store a hint acknowledges it anyway",
+    },
     {
       name: "hint-removed-early",
       description: "a hint is deleted before its target has the write",
     },
-    { name: "hints-forgotten", description: "a node that starts does not load its hints" },
-    { name: "hints-unbounded", description: "the bounds of hints are ignored" },
+    { name: "hints-forgotten", description: "a restarted node does not load its hints" },
+    { name: "hints-unbounded", description: "the limits on hints are ignored" },
     { name: "hints-expire-early", description: "hints expire after half of their window" },
-    { name: "no-hints", description: "a stand-in keeps no hint for the primary" },
+    { name: "no-hints", description: "a fallback node stores no hint for the primary" },
   ],
+  // Labels passed to `probes.mark`; the result reports how often each was reached.
   marks: [
     ...["a copy was given up", "a hint expired", "a hint was handed back", "a hint was refused"],
     "a node stood in for a primary",

@@ -1,11 +1,12 @@
-// Scenario: the voters of a linearizable keyspace change twice, during requests and faults.
+// Scenario: the voters of a linearizable keyspace change twice, concurrently with requests and
+// faults.
 //
-// A ring of three to five nodes is replaced twice by one with as many different nodes as possible.
-// Most keys get at least two new voters each time, and some return to their first nodes. One disk
-// is lost, in about half of the seeds during a change.
+// A ring of three to five nodes is replaced twice by a ring with as many different nodes as
+// possible. Most keys get at least two new voters each time, and some return to their original
+// nodes. One disk is lost; in about half of the seeds this happens during a ring change.
 //
-// Some keys are written before the first change and read only at the end, so that only the nodes'
-// own handover can preserve them.
+// Some "cold" keys are written before the first change and read only at the end, so they survive
+// only if the old voters hand them over to the new ones.
 
 import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
@@ -28,7 +29,7 @@ import { drawRegisterOperations, judgeRegisters, registerFigures } from "./linea
 
 const KEEPER = 20;
 const KEPT_KEYS = 12;
-/** The ring changes after these shares of the run. */
+/** The times of the ring changes, as fractions of the run. */
 const CHANGES_AT: readonly number[] = [0.1, 0.5];
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
@@ -47,7 +48,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     ...USUAL_CLUSTER,
     ringNodes: founders,
     keyspace,
-    // A linearizable keyspace accepts no consistency level.
+    // A linearizable keyspace does not accept consistency levels.
     ask: { read: {}, write: {}, mode: READ_MODE },
     timeoutMs: 3000,
     attemptTimeoutMs: 300 + own.nextBelow(700),
@@ -79,7 +80,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   };
 }
 
-/** Writes each key of the session once, and reads it once at the end. */
+/** Plans one write of each cold key at the start, and one read at the end. */
 function keptOperations(virtualMs: number): PlannedOperation[] {
   const keys = Array.from({ length: KEPT_KEYS }, (_, i) => `kept${i}`);
   const lastAtMs = Math.floor(0.95 * virtualMs);
@@ -89,7 +90,10 @@ function keptOperations(virtualMs: number): PlannedOperation[] {
   ];
 }
 
-/** The initial members, and those after each change. Unused nodes are preferred. */
+/**
+ * Draws the initial members and the members after each change, preferring nodes outside the
+ * previous ring.
+ */
 function drawMemberships(random: RandomStream, ids: readonly NodeId[]): NodeId[][] {
   const memberships: NodeId[][] = [ids.slice(0, 3 + random.nextBelow(3))];
   for (const _ of CHANGES_AT) {
@@ -104,22 +108,27 @@ function drawMemberships(random: RandomStream, ids: readonly NodeId[]): NodeId[]
 
 export const linearizableScale = clusterScenario({
   name: "linearizable-scale",
-  description: "registers whose voters are replaced, during crashes and a disk loss",
+  description: "linearizable registers whose voters are replaced, during crashes and a disk loss",
   bugs: [
     {
       name: "consensus-one-majority",
-      description: "a majority of one list of voters is enough during a change",
+      description: "during a ring change, a majority of only the old or the new voters is accepted",
     },
     {
       name: "consensus-next-alone",
-      description: "the next voters decide alone from the first step",
+      description:
+        "the new voters decide without the old ones from the first step of a ring change",
     },
     {
       name: "consensus-unread-keys",
-      description: "keys are not read before the next voters decide alone",
+      description: "keys are not read into the new voters before these decide without the old ones",
     },
-    { name: "former-voters-vote", description: "former voters keep voting by the old ring" },
+    {
+      name: "former-voters-vote",
+      description: "former voters keep voting according to the old ring",
+    },
   ],
+  // Labels passed to `probes.mark`; the result reports how often each was reached.
   marks: [
     "a change of the ring came to its end",
     "consensus forgot a key",

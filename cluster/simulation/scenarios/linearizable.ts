@@ -1,16 +1,18 @@
 // Scenario: gets, puts, deletes and compare-and-sets on a linearizable keyspace, through any
-// coordinator, while nodes are cut off, die and lose power, and one loses its disk.
+// coordinator, while nodes are partitioned, crash and lose power, and one node loses its disk.
 //
-// If all nodes are voters, the disk is lost at the worst moment. A minority of voters is cut off
-// while the others decide on a put. One of these loses its disk, and can then only reach the
-// minority, which has missed the put. Together they are a majority, but must not decide as one.
+// If all nodes are voters, a script makes the disk loss happen at the worst moment. A minority of
+// the voters is partitioned away while the majority commits a put. One node of that majority loses
+// its disk, and can then reach only the minority, which missed the put. Together they form a
+// majority, but they must not decide anything.
 //
-// Half of the seeds have voters in three data centres. One of these is cut off for three seconds
-// without other faults. The others have a majority of each key's replicas, so their clients must be
-// answered as usual.
+// Half of the seeds have voters in three data centres. One data centre is partitioned away for
+// three seconds, with no other faults. The other two hold a majority of each key's replicas, so
+// their clients must get responses as usual.
 //
-// Each key must be linearizable as a register with compare-and-set; an undecided key counts as a
-// violation. Since a store that refuses everything would be linearizable, answers are counted too.
+// Each key must be linearizable as a register with compare-and-set; an inconclusive check counts as
+// a violation. A store that rejects every request would be linearizable, so successful responses
+// are counted too.
 
 import type { HistoryEvent, HistoryFunction, Verdict } from "../../checking/history.ts";
 import { checkLinearizability } from "../../checking/linearizability.ts";
@@ -41,12 +43,12 @@ import type { PartitionFault, SimulatedFault } from "../world/faults.ts";
 import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
-/** The maximum number of configurations per key in the search. */
+/** The maximum number of configurations that the linearizability search explores per key. */
 const STATES_MAX = 4_000_000;
 const FUNCTIONS: readonly HistoryFunction[] = ["get", "put", "cas", "delete"];
-/** The number of operations of each kind among twenty. */
+/** The relative frequency of each entry of FUNCTIONS, out of 20. */
 const FUNCTION_WEIGHTS: readonly number[] = [8, 5, 6, 1];
-/** The end of the story of the lost disk. Its sessions have no other operations. */
+/** The end of the scripted disk loss. The script's two sessions run no other operations. */
 const STORY_MS = 5000;
 const WRITER = 10;
 const READER = 11;
@@ -60,10 +62,12 @@ const STORY_OPERATIONS: readonly PlannedOperation[] = [
 
 const CUT_AT_MS = 7000;
 const CUT_FOR_MS = 3000;
-/** By then a node that was down has returned, and can vote again. */
+/**
+ * The fault-free time before the partition, in which a crashed node restarts and can vote again.
+ */
 const CALM_BEFORE_CUT_MS = 2500;
 const ANSWERED_SHARE = 0.99;
-/** Shorter runs have no partition. */
+/** Runs that end before this time have no data centre partition. */
 const CUT_UNTIL_MS = CUT_AT_MS + CUT_FOR_MS;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
@@ -103,7 +107,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
         replicas: votersOf(ringNodes, n),
         conflicts: "linearizable",
       }),
-      // A linearizable keyspace accepts no consistency level.
+      // A linearizable keyspace does not accept consistency levels.
       ask: { read: {}, write: {}, mode: READ_MODE },
       timeoutMs: 3000,
       attemptTimeoutMs: 300 + shape.nextBelow(700),
@@ -112,7 +116,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   };
 }
 
-/** Places the nodes in one data centre, or in three by turns. */
+/** Assigns the nodes to the given number of data centres, round-robin. */
 function placed(ids: readonly string[], centres: number): RingNode[] {
   return ids.map((id, i) => ({ id, capacity: 1, rack: id, dc: `dc${1 + (i % centres)}` }));
 }
@@ -121,7 +125,7 @@ function isSpread(nodes: readonly RingNode[]): boolean {
   return nodes.some(({ dc }) => dc !== nodes[0]!.dc);
 }
 
-/** The voters of a key in each data centre. Any two of three data centres have a majority. */
+/** Counts a key's voters in each data centre. Any two of three data centres hold a majority. */
 function votersOf(nodes: readonly RingNode[], n: number): ReplicationRule {
   const centres = Map.groupBy(nodes.slice(0, n), ({ dc }) => dc);
   return Object.fromEntries([...centres].map(([dc, { length }]) => [dc, length]));
@@ -131,7 +135,10 @@ function lossOf(node: string, atMs: number, forMsMax: number): SimulatedFault {
   return { kind: "disk-loss", node, atMs, forMs: Math.min(300, forMsMax) };
 }
 
-/** A minority is cut off until 1.6 s. Another node loses its disk, and the rest is cut off. */
+/**
+ * Returns the scripted faults: a minority is partitioned away until 1.6 s, another node loses its
+ * disk, and the remaining nodes are partitioned away.
+ */
 function storyFaults(ids: readonly string[]): SimulatedFault[] {
   const minority = Math.floor(ids.length / 2);
   return [
@@ -145,7 +152,9 @@ function isAfterStory({ atMs }: SimulatedFault): boolean {
   return atMs > STORY_MS;
 }
 
-/** The partition of the data centre, and the faults that are not too close to it. */
+/**
+ * Adds the partition of data centre `dc`, and removes the faults that are too close to it in time.
+ */
 function withCut(
   faults: readonly SimulatedFault[],
   nodes: readonly RingNode[],
@@ -186,11 +195,15 @@ function drawFunction(random: RandomStream): HistoryFunction {
   return "get";
 }
 
-/** Judges linearizability, the answers during the partition, and the promises of every run. */
+/**
+ * Checks linearizability, availability during the data centre partition, liveness, and that no
+ * process failed unexpectedly.
+ */
 export function judgeRegisters(run: ClusterRun, plan: ClusterPlan): RunVerdict {
   const { world, history, auditMs, answers } = run;
   const inCut = askedInCut(history, plan);
-  // A deliberately forgotten client may be refused a retry of a request that was already applied.
+  // If this buggify site fired, voters dropped their per-client deduplication state, and may reject
+  // the retry of a request that was already applied.
   const isForgetful = "buggify consensus forgets clients" in world.probes.marks();
   const verdicts = [
     judgeOrder(history),
@@ -207,19 +220,25 @@ export function judgeRegisters(run: ClusterRun, plan: ClusterPlan): RunVerdict {
   return { verdicts, counts };
 }
 
-/** Each key must be linearizable as a register with compare-and-set, and be decided. */
+/**
+ * Checks that each key is linearizable as a register with compare-and-set. An inconclusive search
+ * counts as a violation.
+ */
 export function judgeOrder(history: readonly HistoryEvent[]): Verdict {
   const options = { model: "cas-register", statesMax: STATES_MAX } as const;
   const verdict = checkLinearizability(history, options);
   const unknown = verdict.undecided.map((key) => ({
-    message: `key ${key}: not decided within ${STATES_MAX} configurations`,
+    message: `key ${key}: the search was inconclusive after ${STATES_MAX} configurations`,
     key,
     events: [],
   }));
   return { ...verdict, violations: [...verdict.violations, ...unknown] };
 }
 
-/** The requests of clients in the other data centres during the partition, and their answers. */
+/**
+ * Counts the requests and responses of clients outside the partitioned data centre, during the
+ * partition.
+ */
 function askedInCut(history: readonly HistoryEvent[], plan: ClusterPlan): AnswerCount {
   const { ringNodes } = plan.shape;
   const cut = plan.faults.find(isCut);
@@ -233,7 +252,9 @@ function askedInCut(history: readonly HistoryEvent[], plan: ClusterPlan): Answer
 }
 
 function judgeCut({ asked, answered }: AnswerCount): Verdict {
-  const message = `with a data centre cut off others had ${answered} answers of ${asked}`;
+  const message =
+    `while one data centre was partitioned, only ${answered} of ${asked} requests in the other ` +
+    "data centres succeeded";
   const holds = asked === 0 || share(answered, asked) >= ANSWERED_SHARE;
   return judgeClaims("availability", asked, [{ holds, message }]);
 }
@@ -242,7 +263,7 @@ function isCut(fault: SimulatedFault): fault is PartitionFault {
   return fault.kind === "partition" && fault.atMs === CUT_AT_MS && fault.forMs === CUT_FOR_MS;
 }
 
-/** The requests during the faults, by kind. */
+/** Counts the requests and responses during the chaos phase, by operation type. */
 function askedIn(history: readonly HistoryEvent[], chaosMs: number): Counts {
   const byFunction = FUNCTIONS.map((f) => {
     const asked = countAnswered(history, (it) => it.f === f && it.time < chaosMs * 1e6);
@@ -265,19 +286,26 @@ export function registerFigures(counts: Counts): Figures {
 
 export const linearizable = clusterScenario({
   name: "linearizable",
-  description: "registers with compare-and-set by consensus, during crashes and a disk loss",
+  description: "compare-and-set registers replicated by consensus, during crashes and a disk loss",
   bugs: [
-    { name: "consensus-amnesia-votes", description: "a voter that lost its disk votes at once" },
+    {
+      name: "consensus-amnesia-votes",
+      description: "a voter that lost its disk votes again immediately",
+    },
     {
       name: "consensus-does-doubtful",
-      description: "an operation that may have been applied is applied again",
+      description: "an operation that may already have been applied is applied again",
     },
-    { name: "consensus-early-answer", description: "a voter answers before its disk has the vote" },
-    { name: "consensus-minority", description: "one vote less than a majority is enough" },
+    { name: "consensus-early-answer", description: "a voter responds before its vote is on disk" },
+    { name: "consensus-minority", description: "one vote fewer than a majority is accepted" },
     { name: "consensus-no-promise", description: "a voter forgets its promises" },
     { name: "consensus-retry-twice", description: "a retry is applied again" },
-    { name: "consensus-stale-get", description: "a get returns the newest value of a minority" },
+    {
+      name: "consensus-stale-get",
+      description: "a get returns the newest value among a minority of voters",
+    },
   ],
+  // Labels passed to `probes.mark`; the result reports how often each was reached.
   marks: ["consensus may have forgotten a request", "consensus request was over"],
   envelope: { diskLosses: 1, membershipChanges: 0 },
   draw,

@@ -1,17 +1,17 @@
-// Scenario: replicas lose their disks, and with them the counters of their writes. At the end every
-// acknowledged write must be there, exactly once.
+// Scenario: replicas lose their disks, including the counters with which they number their writes
+// (their actor state). At the end, every acknowledged write must be present exactly once.
 //
-// Each seed begins with the shortest sequences of events that make an incorrect store fail. They
-// use the sessions 0 to 2, each of which can only reach the nodes that its story needs.
+// Each seed begins with scripts: the shortest sequences of events that make an incorrect store
+// fail. They use sessions 0 to 2, each of which can reach only the nodes that its script needs.
 //
-//   from   story
-//   1000   read of one replica: n3 is cut off, misses a write, and coordinates a read of it
-//   2500   retry: the first answer is lost, and another node gets the same put
+//   ms     script
+//   1000   read from one replica: n3 is cut off, misses a write, and coordinates a read of it
+//   2500   retry: the first response is lost, and another node receives the same put
 //   4000   lost counter: n1 coordinates two blind writes, loses its disk, and coordinates a third
-//          write before it has received the first two from others (basho/riak_kv issue 679)
+//          write before it has recovered the first two (basho/riak_kv issue 679)
 //   7000   write to one replica: n1 is cut off, coordinates a write, and loses its disk
 //
-// Then follow random faults and another lost disk, while other sessions read and write.
+// Random faults and another disk loss follow, while other sessions read and write.
 
 import { createKeyspace } from "../../keyspace.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
@@ -36,7 +36,7 @@ const TIMEOUT_MS = 1500;
 /** After this time without faults, a node that lost its disk has caught up. */
 const REPAIR_MS = 6000;
 const STORIES_END_MS = 8000;
-/** By then the stories have ended, and their losses are repaired. Random faults follow. */
+/** By this time the scripts have ended and their data loss is repaired. Random faults follow. */
 const STORIES_MS = STORIES_END_MS + REPAIR_MS;
 
 /** Drops all messages from the client of a session to these nodes. */
@@ -67,7 +67,7 @@ const STORY_OPERATIONS: readonly PlannedOperation[] = [
   { session: 0, atMs: 4000, f: "put", key: "forgotten", isBlind: true },
   { session: 0, atMs: 4200, f: "put", key: "forgotten", isBlind: true },
   { session: 0, atMs: 4600, f: "put", key: "forgotten", isBlind: true },
-  // After these reads the client knows that only n1 answers, and asks it first.
+  // After these reads the client has learnt that only n1 responds, so it tries n1 first.
   ...[6500, 6600, 6700].map(
     (atMs): PlannedOperation => ({ session: 0, atMs, f: "get", key: "cut off" }),
   ),
@@ -101,6 +101,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       ringNodes: inOneCentre(ids),
       ...USUAL_CLUSTER,
       partitions: 8,
+      // `requestMemory` is the number of request ids kept per key to detect retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES }, requestMemory: 64 }),
       ask: {
         read: count,
@@ -129,16 +130,16 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
 
 export const lostActorState = clusterScenario({
   name: "lost-actor-state",
-  description: "siblings by dotted version vectors, on replicas that lose their counters",
+  description: "siblings with dotted version vectors, on replicas that lose their counters",
   bugs: [
     { name: "empty-read", description: "a read returns nothing" },
     { name: "fresh-request-id", description: "a client retries under a new request id" },
     {
       name: "no-epochs",
-      description: "a replica that lost its data keeps its actor id, and reuses numbers",
+      description: "a replica that lost its data keeps its actor id, and reuses counter values",
     },
-    { name: "r-one", description: "a read asks one replica" },
-    { name: "w-one", description: "a write is acknowledged when one replica has it" },
+    { name: "r-one", description: "a read queries only one replica" },
+    { name: "w-one", description: "a write is acknowledged after only one replica has stored it" },
   ],
   plantedAs: {
     "empty-read": "reads-answered-empty",

@@ -1,9 +1,9 @@
-// Scenario: the same operations with last-write-wins and with siblings, to count lost updates.
+// Scenario: runs the same operations with last-write-wins and with siblings, to count lost updates.
 //
-// Several concurrent sessions read one of a few keys and then write it, and sometimes write without
-// a read, during faults. An acknowledged write is a lost update when it vanishes although no later
-// write had seen it (checking/lost-writes.ts): `lww` drops one of two concurrent writes, and `dvv`
-// keeps both.
+// During faults, several concurrent sessions read one of a few keys and then write it, and
+// sometimes write without reading first. An acknowledged write is a lost update if it disappears
+// although no later write was based on it (checking/lost-writes.ts): `lww` drops one of two
+// concurrent writes, whereas `dvv` keeps both.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
@@ -23,14 +23,14 @@ import { drawNodes } from "../world/stores.ts";
 const NODES = 5;
 const SESSIONS = 8;
 const KEYS = 6;
-/** One in so many writes has no read before it. */
+/** One write in this many is blind, i.e. not preceded by a read. */
 const BLIND_ONE_IN = 8;
 const PACE_MS = 400;
 
 const POLICIES: readonly PolicyName[] = ["lww", "dvv"];
 
 interface LostUpdatesPlan extends ClusterPlan {
-  /** The number of operations in the complete plan. A reduced plan need not show every effect. */
+  /** The number of operations before shrinking. A shrunk plan is not required to lose updates. */
   readonly drawn: number;
 }
 
@@ -44,8 +44,7 @@ function draw(random: RandomStream, virtualMs: number): LostUpdatesPlan {
   const faults = drawFaults(random.split("faults"), {
     nodes: nodes.map(({ id }) => id),
     chaosMs: virtualMs,
-    // Without clock jumps, since `lww` refuses writes when clocks differ by seconds
-    // (hybrid-clock.ts).
+    // No clock jumps, because `lww` rejects writes when clocks differ by seconds (hybrid-clock.ts).
     kinds: USUAL_FAULTS,
     deadMax: 1,
     everyMs: 1500,
@@ -68,7 +67,7 @@ function shapeOf(
       name: "data",
       replicas: { dc1: 3 },
       conflicts,
-      // High enough that a retry is always recognized.
+      // The number of request ids kept per key; high enough that a retry is always detected.
       requestMemory: 64,
     }),
     ask: { read: quorum, write: quorum, mode: READ_MODE },
@@ -91,13 +90,13 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
   return byTimeAndSession(operations);
 }
 
-/** With siblings no update is lost. With last-write-wins some are, if the complete plan ran. */
+/** Checks that `dvv` loses no updates, and that `lww` loses some if the complete plan ran. */
 function judgeLostUpdates(
   policy: PolicyName,
   { acknowledgedWrites, lostUpdates }: Tally,
   isWhole: boolean,
 ): ReturnType<typeof judgeClaims> {
-  const told = `${lostUpdates} of ${acknowledgedWrites} acknowledged writes were lost as updates`;
+  const told = `${lostUpdates} of ${acknowledgedWrites} acknowledged writes were lost updates`;
   const holds = policy === "dvv" ? lostUpdates === 0 : lostUpdates > 0 || !isWhole;
   return judgeClaims("lost-updates", acknowledgedWrites, [{ holds, message: told }]);
 }
@@ -114,16 +113,19 @@ function figures(counts: Counts): Figures {
 
 export const lostUpdates = comparingScenario({
   name: "lost-updates",
-  description: "the same writes with last-write-wins and with siblings: the updates that are lost",
+  description: "counts lost updates for the same writes with last-write-wins and with siblings",
   bugs: [
-    { name: "context-ignored", description: "a write does not replace what its client had read" },
+    {
+      name: "context-ignored",
+      description: "a write does not replace the versions that its client had read",
+    },
     {
       name: "merge-overwrites",
-      description: "a replica replaces its versions with received ones",
+      description: "a replica overwrites its versions with received ones instead of merging them",
     },
     {
       name: "fresh-request-id",
-      description: "a coordinator gives a write a new request id",
+      description: "a coordinator assigns a new request id to a write",
     },
   ],
   envelope: { n: 3, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },

@@ -1,5 +1,5 @@
-// Scenario: five to fifteen members without stores, first under all kinds of faults, and then in a
-// script (membership/plan.ts) that tests each promise of membership once.
+// Scenario: five to fifteen members without stores run under all kinds of faults, and then follow a
+// script (membership/plan.ts) that tests each guarantee of the membership protocol once.
 
 import type { MembershipEvent } from "../../membership/events.ts";
 import { membershipSettings } from "../../membership/settings.ts";
@@ -20,24 +20,31 @@ import { STORE_DURABILITY } from "../world/stores.ts";
 import { World } from "../world/world.ts";
 
 const LOOK_EVERY_MS = 1000;
-/** The clock offset of a stranger. */
+/** The clock offset of a foreign node whose clock is too far ahead for it to be admitted. */
 const AHEAD_MS = 600_000;
 
 const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
   { name: "dead-forgotten", description: "dead members are never probed again" },
-  { name: "dead-wins", description: "a death counts even with an old incarnation" },
-  { name: "foreign-taken", description: "messages of another cluster are accepted" },
-  { name: "incarnation-anew", description: "a process that restarts begins at incarnation 1" },
-  { name: "left-as-dead", description: "a member that left counts as dead" },
-  { name: "meta-unraised", description: "a member changes its metadata under its old incarnation" },
-  { name: "no-refutation", description: "an accused member does not refute" },
+  {
+    name: "dead-wins",
+    description: "a report of a member's death is accepted even with an old incarnation number",
+  },
+  { name: "foreign-taken", description: "messages from another cluster are accepted" },
+  { name: "incarnation-anew", description: "a restarted process starts again at incarnation 1" },
+  { name: "left-as-dead", description: "a member that left is treated as dead" },
+  {
+    name: "meta-unraised",
+    description: "a member changes its metadata without raising its incarnation number",
+  },
+  { name: "no-refutation", description: "a suspected member does not refute the suspicion" },
   {
     name: "push-pull-kills",
-    description: "a member that is dead in a received list is dead at once, not suspect",
+    description:
+      "a member listed as dead in a push-pull exchange is marked dead instead of suspect",
   },
   {
     name: "stale-ignored",
-    description: "a member that sends an old incarnation of itself gets no answer",
+    description: "a member that announces an outdated incarnation number is not corrected",
   },
   { name: "stall-uncounted", description: "a process does not detect its own stalls" },
   { name: "suspicion-stays", description: "a suspicion never times out" },
@@ -102,7 +109,7 @@ async function run(
   }
   for (const { node, atMs } of shape.deaths) {
     world.scheduler.schedule(atMs * 1000, () => times.died(node, atMs), "plain");
-    // By then all victims have died.
+    // All nodes that the script kills are dead by the time this runs.
     const observed = (): void => {
       times.observedBy(shape.members.filter((it) => world.machines.get(it)!.isRunning).length);
     };
@@ -112,7 +119,7 @@ async function run(
   const { views, stalls, strangers } = judges;
   const verdicts = [...views.verdicts(), stalls.verdict(), strangers.verdict()];
   const outcome = outcomeOf(world, [], [...verdicts, judgeProcesses(world)]);
-  // There are no clients, so the actions of the script count as operations.
+  // There are no clients, so the script's actions count as operations.
   const operations = shape.actions.length + shape.deaths.length;
   return { ...outcome, operations, measures: { counts: countsOf(plan as MemberPlan, times) } };
 }
@@ -123,7 +130,7 @@ function actOn(process: MemberProcess | undefined, { kind, forMs }: MemberAction
   else process?.leave();
 }
 
-/** The counts, grouped by detector. */
+/** Returns the counts of a run, keyed by the name of its failure detector. */
 function countsOf(plan: MemberPlan, times: DetectionTimes): Counts {
   const { detector, profile } = plan.shape;
   const { detectMs } = planBounds(plan);
@@ -132,7 +139,9 @@ function countsOf(plan: MemberPlan, times: DetectionTimes): Counts {
   return { [detector]: { ...times.counts(), intervalsMs: probeIntervalMs, boundShares: shares } };
 }
 
-/** Means over the deaths, and the mean detection time relative to its bound. */
+/**
+ * Averages the detection times over the detected deaths, also as a fraction of their upper bound.
+ */
 function figures(counts: Counts): Figures {
   return Object.fromEntries(
     Object.entries(counts as Record<string, Record<string, number>>).map(([detector, it]) => {
@@ -159,7 +168,7 @@ interface Death {
   readonly deadAt: Map<NodeId, number>;
 }
 
-/** The detection times of the deaths in the script, on a healthy network. */
+/** Records how long the scripted deaths take to be detected, on a healthy network. */
 class DetectionTimes {
   readonly #deaths = new Map<NodeId, Death>();
 
@@ -181,7 +190,7 @@ class DetectionTimes {
     if (event.kind === "dead") death.deadAt.set(observer, event.atMs - death.atMs);
   }
 
-  /** Sums over the deaths that all observers detected. */
+  /** Returns sums over the deaths that all observers detected. */
   counts(): Counts {
     const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
     const sum = (of: (death: Death) => number) => found.reduce((total, it) => total + of(it), 0);
@@ -194,7 +203,7 @@ class DetectionTimes {
     };
   }
 
-  /** The time until all observers knew of each such death, in ms. */
+  /** For each death that all observers detected, the time until the last one did, in ms. */
   get allDeadMs(): readonly number[] {
     const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
     return found.map((it) => Math.max(...it.deadAt.values()));
@@ -203,9 +212,11 @@ class DetectionTimes {
 
 export const membershipScenario: Scenario = {
   name: "membership",
-  description: "five to fifteen members detect deaths, and agree again afterwards",
+  description:
+    "five to fifteen members detect failed nodes, and converge on one member list afterwards",
   bugs: MEMBERSHIP_BUGS,
   envelope: { durability: STORE_DURABILITY, membershipChanges: 0 },
+  // Labels passed to `probes.mark`; the result reports how often each was reached.
   marks: [
     "membership reunited",
     "membership dropped a probe after a stall",

@@ -1,25 +1,26 @@
-// Scenario: strict quorums with R + W > N and without blocking repair are regular, but not
-// linearizable. As linearizability is not promised here, it is only counted.
+// Scenario: strict quorums with R + W > N and without blocking read repair give a regular register,
+// but not a linearizable one. Linearizability is not guaranteed here, so violations of it are only
+// counted.
 //
-// Each seed begins with the shortest example: one read returns a write, and the next one does not.
-// Three nodes hold each key, R = W = 2, and reads repair nothing.
+// Each seed begins with a script of the shortest example: one read returns a write, and the next
+// read does not. Three nodes hold each key, R = W = 2, and read repair is off. Times are in ms:
 //
 //      0   The writer puts a first value on all replicas.
 //   1000   The writer can only reach n1, with a delay. Its second put arrives at CLOG_END_MS, when
 //          all datagrams are lost for a moment, so that only n1 has the second value.
-//   1700   n3 is cut off. n1 and n2 answer a read, which returns the second value.
-//   3600   n1 is cut off. n2 and n3 answer a read, which returns the first value again.
+//   1700   n3 is cut off. n1 and n2 serve a read, which returns the second value.
+//   3600   n1 is cut off. n2 and n3 serve a read, which returns the first value again.
 //
-// The second put stays open, since its deadline is after the end of the example. Both reads are
-// regular, as each may or may not return a concurrent write, but a register never answers in this
-// order.
+// The second put stays pending, because its deadline is after the end of the script. Both reads are
+// regular, as each may or may not return a concurrent write, but a linearizable register never
+// returns the values in this order.
 //
-// The failure detector does not interfere: it can only notice the partitions for the reads, and
-// before the second one it has noticed the end of the first (oracle.ts). The writer has asked all
-// three nodes before its clog ends.
+// The failure detector does not interfere: it can detect only the two partitions around the reads,
+// and it has detected the end of the first before the second begins (oracle.ts). The writer has
+// tried all three nodes before its link to n1 is unclogged.
 //
-// Afterwards there are faults, while sessions read all keys, and each session writes keys of its
-// own with the context of its last read.
+// Random faults follow, while sessions read all keys, and each session writes its own keys with the
+// context of its last read.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
@@ -44,13 +45,16 @@ const STATES_MAX = 1_000_000;
 
 const STORY_NODES = 3;
 const STORY_KEY = "half-written";
-/** By then the second put has also ended. */
+/** The end of the script. By this time the second put has also finished. */
 const STORY_MS = 9000;
-/** The example needs this deadline for the put, and attempts that end before the clog. */
+/** The script needs this deadline for the put, and attempts that time out before the clog ends. */
 const STORY_TIMEOUT_MS = 6000;
 const STORY_ATTEMPT_MS = 100;
 const CLOG_END_MS = 1500;
-/** The maximum time for a datagram, a sync and another datagram. */
+/**
+ * How long all datagrams are dropped: the maximum time for a datagram, a sync and a second
+ * datagram.
+ */
 const DEAF_MS = 60;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
@@ -84,6 +88,7 @@ function shapeOf(ids: readonly string[]): SimulatedCluster {
     ringNodes: inOneCentre(ids),
     ...USUAL_CLUSTER,
     partitions: 8,
+    // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
       replicas: { dc1: STORY_NODES },
@@ -100,7 +105,7 @@ function shapeOf(ids: readonly string[]): SimulatedCluster {
   };
 }
 
-/** @param nodes the three nodes of the example */
+/** Returns the faults of the script, for its three nodes. */
 function storyFaults(nodes: readonly string[], writer: number, reader: number): SimulatedFault[] {
   const [n1, n2, n3] = nodes as [string, string, string];
   const writing = `client-s${writer}`;
@@ -156,15 +161,21 @@ export const plainQuorum = clusterScenario({
   name: "plain-quorum",
   description: "strict quorums without read repair: regular, but not linearizable",
   bugs: [
-    { name: "ack-after-one", description: "a write is acknowledged when one replica has it" },
-    { name: "digest-as-data", description: "a digest counts as the versions" },
-    { name: "read-first-answer", description: "a read returns the answer of one replica" },
+    {
+      name: "ack-after-one",
+      description: "a write is acknowledged after only one replica has stored it",
+    },
+    {
+      name: "digest-as-data",
+      description: "a digest response is treated as if it contained the versions",
+    },
+    { name: "read-first-answer", description: "a read returns the response of a single replica" },
   ],
   envelope: { n: STORY_NODES, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,
   habitsOf: () => () => ({}),
   judge: ({ history, final, world }) => {
-    // Lost updates are not among the figures of this scenario.
+    // This scenario does not report lost updates as a metric.
     const { lostUpdates: _, ...lost } = checkLostWrites(history, { conflicts: "siblings", final });
     const verdicts = [
       checkRegular(history, { values: "siblings" }),

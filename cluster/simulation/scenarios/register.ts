@@ -1,6 +1,6 @@
 // Scenario: a linearizable keyspace on three to nine nodes, with three voters per key, and only
-// gets and puts. No disk is lost and the ring does not change, so that only the majorities of
-// consensus/ are tested.
+// gets and puts. No disk is lost and the ring does not change, so this tests only the majority
+// quorums in consensus/.
 
 import { checkRegular } from "../../checking/regular.ts";
 import { READ_MODE } from "../../client/options.ts";
@@ -39,7 +39,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
         replicas: { dc1: 3 },
         conflicts: "linearizable",
       }),
-      // A linearizable keyspace accepts no consistency level.
+      // A linearizable keyspace does not accept consistency levels.
       ask: { read: {}, write: {}, mode: READ_MODE },
       timeoutMs: 3000,
       attemptTimeoutMs: 350,
@@ -64,16 +64,16 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
 
 export const registerScenario = clusterScenario({
   name: "register",
-  description: "one linearizable register per key, with majorities, on 3 to 9 nodes",
+  description: "one linearizable register per key, with majority quorums, on 3 to 9 nodes",
   bugs: [
     {
       name: "ack-before-sync",
-      description: "a replica acknowledges before its disk has the write",
+      description: "a replica acknowledges a write before it is on disk",
     },
-    { name: "no-write-back", description: "a read does not store its result at a majority" },
+    { name: "no-write-back", description: "a read does not write its result back to a majority" },
     { name: "small-quorum", description: "half of the replicas count as a majority" },
-    { name: "silent-read", description: "a finished read is not answered" },
-    { name: "blind-store", description: "a replica replaces a newer value by an older one" },
+    { name: "silent-read", description: "the response to a completed read is never sent" },
+    { name: "blind-store", description: "a replica replaces a newer value with an older one" },
   ],
   plantedAs: {
     "ack-before-sync": "consensus-early-answer",
@@ -85,7 +85,7 @@ export const registerScenario = clusterScenario({
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
   judge: ({ history, auditMs, world }) => {
-    // Regularity is weaker and fast to check, and distinguishes a wrong order from a lost write.
+    // Regularity is weaker and fast to check; it distinguishes an ordering error from a lost write.
     const regular = checkRegular(history, { values: "one" });
     const others = [regular, judgeProcesses(world), judgeLiveness(history, auditMs)];
     return { verdicts: [judgeOrder(history), ...others] };

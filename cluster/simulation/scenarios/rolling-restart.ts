@@ -1,14 +1,14 @@
 // Scenario: all nodes of a cluster under load are restarted, one after the other. In one run each
-// node is asked to stop, and in the other it is killed.
+// node is shut down gracefully, and in the other run it is killed.
 //
 // Steps:
 //  1. Clients read keys and then write them, at QUORUM.
-//  2. Every EVERY_MS the next node ends, and it restarts DOWN_MS later. The time until all replicas
-//     have caught up is measured (catch-up.ts).
+//  2. Every RESTART_INTERVAL_MS the next node stops, and it restarts DOWN_MS later. The time until
+//     all replicas have caught up is measured (catch-up.ts).
 //
-// No request may fail, and all replicas must catch up before the next node ends. After an orderly
-// stop, hints deliver almost all missing writes, and the node continues to number its writes in its
-// earlier epochs (versioning/replica-versions.ts).
+// No request may fail, and all replicas must catch up before the next node stops. After a graceful
+// shutdown, hints deliver almost all missed writes, and the node continues to number its writes in
+// its existing actor epochs (versioning/replica-versions.ts).
 
 import type { Verdict } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
@@ -49,7 +49,7 @@ const PACE_MIN_MS = 250;
 const PACE_SPREAD_MS = 500;
 const TIMEOUT_MS = 3000;
 const ATTEMPT_MS = 500;
-/** By then all nodes serve. */
+/** The start of the load. By this time all nodes are serving requests. */
 const START_MS = 1000;
 const FIRST_MS = 2000;
 const EVERY_MS = 4000;
@@ -88,6 +88,7 @@ function shapeOf(ids: readonly string[]): SimulatedCluster {
     ringNodes: inOneCentre(ids),
     ...USUAL_CLUSTER,
     membership: quickProfile(0),
+    // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({ name: "data", replicas: { dc1: REPLICAS }, requestMemory: 64 }),
     ask: { read: level, write: level, mode: READ_MODE },
     timeoutMs: TIMEOUT_MS,
@@ -98,9 +99,9 @@ function shapeOf(ids: readonly string[]): SimulatedCluster {
 }
 
 /**
- * Counts the epochs that replicas began for keys that they had already numbered. A key has one
- * epoch per replica that coordinates its writes (`ActorEpochs`); additional ones mean that a
- * counter was lost.
+ * Counts the extra epochs that replicas started for keys on which they already had one. A key has
+ * one epoch per replica that coordinates its writes (`ActorEpochs`); an additional epoch means that
+ * a counter was lost.
  */
 async function countEpochs({ nodes, final }: ClusterRun, shape: SimulatedCluster): Promise<number> {
   const { name, conflicts } = shape.keyspace;
@@ -121,22 +122,26 @@ function judgeRestarts({ history, catchUps }: ClusterRun): Verdict {
     { holds: answered === asked, message: `${asked - answered} of ${asked} requests failed` },
     ...catchUps.map(({ back, doneMs = Number.POSITIVE_INFINITY }) => ({
       holds: doneMs < EVERY_MS - DOWN_MS,
-      message: `${back.nodes[0]} was back, and ${doneMs} ms later all was there`,
+      message: `replicas took too long to catch up after ${back.nodes[0]} restarted: ${doneMs} ms`,
     })),
   ]);
 }
 
 /**
- * An orderly stop leaves nothing to repair, with rare exceptions: a node that has not noticed the
- * stop yet may write to the stopped one.
+ * Checks that graceful shutdowns start no new epochs and leave almost nothing to repair. One key
+ * per shutdown is tolerated, because a node that has not detected the shutdown yet may still send a
+ * write to the stopped node.
  */
 function judgeOrderlyStops({ catchUps }: ClusterRun, repaired: number, epochs: number): Verdict {
   return judgeClaims("order", catchUps.length, [
     {
       holds: repaired <= catchUps.length,
-      message: `${repaired} keys had to be repaired after ${catchUps.length} orderly stops`,
+      message: `${repaired} keys had to be repaired after ${catchUps.length} graceful shutdowns`,
     },
-    { holds: epochs === 0, message: `${epochs} epochs began after orderly stops` },
+    {
+      holds: epochs === 0,
+      message: `${epochs} new epochs were started after graceful shutdowns, expected none`,
+    },
   ]);
 }
 
@@ -160,11 +165,11 @@ export const rollingRestart = comparingScenario({
   bugs: [
     {
       name: "stop-undrained",
-      description: "a node drops open requests at a shutdown, and does not announce it",
+      description: "a node shuts down without announcing it, and drops its in-flight requests",
     },
     {
       name: "clean-stop-forgotten",
-      description: "a node takes a new epoch after a clean shutdown",
+      description: "a node starts a new epoch after a clean shutdown",
     },
   ],
   envelope: { n: REPLICAS, diskLosses: 0, machinesDownAtOnce: 1 },

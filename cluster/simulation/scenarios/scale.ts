@@ -1,18 +1,18 @@
 // Scenarios: nodes join a cluster under load (scale-out) or leave it (scale-in). Then the ring
-// changes twice more: nodes are replaced or get another weight, and some changes are given up.
+// changes twice more: nodes are replaced or get a different weight, and some changes are aborted.
 //
-// All promises of a cluster must hold during the changes, and each change must complete. The plans
-// are chosen so that errors become visible:
+// All guarantees of the cluster must hold during the changes, and each change must complete. The
+// plans are designed to expose bugs:
 //
-//  - In half of the seeds, one replica acknowledges a write, and reads ask all: so a lost copy is
-//    noticed at once.
-//  - Most seeds run anti-entropy only every ten minutes, longer than a run, and half keep no hints:
-//    the change itself must transfer the keys.
-//  - Several nodes are down at a time, so that the change must wait for data that only they have.
-//  - Shortly before each change, all replicas of some keys except one are cut off. When they
-//    return, that one dies, and it has the only copy of the latest writes.
-//  - Every few seconds clients switch to other keys. The old ones are read for the same time again,
-//    and at the end, since continuous writes to a key would hide its loss.
+//  - In half of the seeds, W is 1 and reads usually query all replicas, so a lost copy is detected
+//    immediately.
+//  - Most seeds run anti-entropy only every ten minutes, longer than a run, and half store no
+//    hints, so the ring change itself must transfer the keys.
+//  - Several nodes are down at a time, so the change must wait for data that only those nodes have.
+//  - Shortly before each change, all but one replica of some keys are partitioned away. When they
+//    return, the remaining replica crashes, and it has the only copy of the latest writes.
+//  - Every few seconds clients switch to new keys, because continuous writes to a key would hide
+//    its loss. The old keys are still read during the next period, and again at the end.
 
 import { createKeyspace } from "../../keyspace.ts";
 import { idealShare, movedShare, movesBetween } from "../../ring/plan.ts";
@@ -51,26 +51,32 @@ const NODES_MIN = 5;
 const NODES_SPREAD = 4;
 /** The maximum number of nodes that a change adds or removes. */
 const MOVING_MAX = 2;
-/** Longer than a run. */
+/** An anti-entropy interval that is longer than a run. */
 const SELDOM_MS = 600_000;
-/** The time for which clients write the same keys. */
+/** How long clients write the same keys before they switch to new ones. */
 const AT_WORK_MS = 4000;
-/** The approximate time for which a node is cut off before a change. */
+/** The approximate time for which replicas are partitioned away before a change. */
 const CUT_MS = 1500;
-/** Changes are requested after these shares of the run. */
+/** The times at which ring changes are requested, as fractions of the run. */
 const CHANGES_AT: readonly number[] = [0.1, 0.35, 0.6];
 
 const BUGS: Scenario["bugs"] = [
   {
     name: "step-before-all-know",
-    description: "a step of a change ends before all members know it",
+    description: "a step of a ring change ends before all members have learnt of it",
   },
-  { name: "transfer-from-none", description: "a node takes over a partition without its keys" },
-  { name: "transfer-without-the-dead", description: "a replica that is down is not waited for" },
+  {
+    name: "transfer-from-none",
+    description: "a node takes over a partition without fetching its keys",
+  },
+  {
+    name: "transfer-without-the-dead",
+    description: "a transfer does not wait for a replica that is down",
+  },
   { name: "transfer-not-resumed", description: "an interrupted transfer does not resume" },
 ];
 
-/** @param isOut whether the first change adds or removes nodes */
+/** @param isScaleOut true if the first change adds nodes, false if it removes nodes */
 function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): ClusterPlan {
   const own = random.split("shape");
   const nodes = drawNodes(random.split("nodes"), NODES_MIN + own.nextBelow(NODES_SPREAD));
@@ -81,6 +87,7 @@ function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): Clu
     ...USUAL_CLUSTER,
     ringNodes: isOut ? few : ringNodes,
     partitions: 16 + 16 * own.nextBelow(2),
+    // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
       replicas,
@@ -101,7 +108,7 @@ function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): Clu
   });
   const faults = bare.keyspace.conflicts === "lww" ? withNearClocks(drawn) : drawn;
   const operations = drawOperations(random.split("operations"), {
-    // A scan would also return keys of other periods.
+    // No scans, because a scan would also return the keys of other periods.
     untilMs: virtualMs + ASK_AFTER_MS,
     hasDeletes: true,
     hasScans: false,
@@ -129,8 +136,8 @@ function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): Clu
 }
 
 /**
- * Cuts off all replicas of some keys except one, before a change and perhaps into it. The remaining
- * one is dead when the change begins.
+ * Partitions away all but one replica of some keys, before a ring change and possibly overlapping
+ * it. The remaining replica is killed when the change begins.
  */
 function drawTrial(
   random: RandomStream,
@@ -158,7 +165,7 @@ function drawPlaces(random: RandomStream, nodes: ClusterPlan["nodes"]): RingNode
   });
 }
 
-/** Each data centre has fewer replicas than nodes, so that some nodes can leave. */
+/** Draws fewer replicas than nodes for each data centre, so that some nodes can leave. */
 function drawReplicas(random: RandomStream, nodes: readonly RingNode[]): ReplicationRule {
   const centres = [...Map.groupBy(nodes, ({ dc }) => dc)];
   return Object.fromEntries(
@@ -184,7 +191,9 @@ function withoutSome(
   return left;
 }
 
-/** In most seeds read and write quorums overlap; in half of these, W is 1. */
+/**
+ * Draws the read and write settings. In most seeds the quorums overlap; in at least half, W is 1.
+ */
 function drawAsk(random: RandomStream, replicas: ReplicationRule): AskMode {
   const n = Object.values(replicas).reduce((sum, count) => sum + count, 0);
   const write = random.nextBelow(2) === 0 ? 1 : 1 + random.nextBelow(n);
@@ -201,7 +210,7 @@ function drawAsk(random: RandomStream, replicas: ReplicationRule): AskMode {
   };
 }
 
-/** Changes the weight of some nodes, and gives up some changes except the first. */
+/** Randomly changes the weight of one node, and randomly aborts a change other than the first. */
 function drawTwist(
   random: RandomStream,
   change: number,
@@ -230,7 +239,10 @@ function countsOf({ rings, taken, world }: ClusterRun): Counts {
   return { ...sums, keysTaken: taken.keys, bytesTaken: taken.bytes };
 }
 
-/** The seconds from the first node that learns of a change to the first that knows its end. */
+/**
+ * Counts the completed and the aborted ring changes, and sums the duration of the completed ones in
+ * seconds: from when the first node learns of the change until the first node learns of its end.
+ */
 function timesOf({ nodeEvents: told }: World): Counts {
   const steps = new Map<number, { readonly step: string; readonly atMs: number }>();
   for (const { event } of told) {
@@ -269,6 +281,7 @@ function scenarioOf(name: string, description: string, isOut: boolean): Scenario
     name,
     description,
     bugs: BUGS,
+    // Labels passed to `probes.mark`; the result reports how often each was reached.
     marks: [
       "a change of the ring came to its end",
       "a change of the ring was given up",

@@ -1,12 +1,13 @@
 // Scenario: two clients alternately write one key without reading, after riak_test's
-// sibling_explosion. Each maintains a set of numbers: it merges the siblings in the answer to its
-// own last put, adds its next number, and puts the set with the context of that answer. One begins
-// with 0 and counts down the even numbers from 98, the other begins with 1 and counts down the odd
-// ones from 97.
+// sibling_explosion. Each client maintains a set of numbers: it merges the siblings in the response
+// to its own last put, adds its next number, and puts the set with the context of that response.
+// One client begins with 0 and then counts down the even numbers from 98; the other begins with 1
+// and then counts down the odd numbers from 97.
 //
-// No put has seen the other client's latest put. Dotted version vectors identify the older puts
-// that it has seen, so that two siblings remain, which contain all numbers. Plain vector clocks
-// cannot do that, and keep all siblings. With last-write-wins, numbers are lost.
+// Each put is concurrent with the other client's latest put. Dotted version vectors identify the
+// older puts that its context covers, so only two siblings remain, which together contain all
+// numbers. Plain vector clocks cannot identify them, and keep all siblings. With last-write-wins,
+// numbers are lost.
 
 import type { Verdict } from "../../checking/history.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
@@ -36,12 +37,12 @@ const EVERY_MS = 100;
 
 const POLICIES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
 
-/** The result of all puts, summed over seeds; `figures` computes the means. */
+/** The state of the key after all puts, summed over seeds; `computeMetrics` takes the means. */
 interface Left {
   readonly runs: number;
   readonly puts: number;
   readonly siblings: number;
-  /** The number of different numbers in all siblings. */
+  /** The number of distinct numbers across all siblings. */
   readonly numbers: number;
 }
 
@@ -78,7 +79,7 @@ function shapeOf(
   };
 }
 
-/** The n-th number, from 1, of the client with the even (0) or the odd numbers (1). */
+/** Returns the n-th number (1-based) of client 0 (even numbers) or client 1 (odd numbers). */
 function numberOf(client: number, n: number): number {
   return n === 1 ? client : 102 - 2 * n - client;
 }
@@ -87,7 +88,7 @@ function numbersIn(sets: readonly string[]): Set<number> {
   return new Set(sets.flatMap((set) => set.split(",").map(Number)));
 }
 
-/** An answer to a put has all values after it. The next put contains them, and one more number. */
+/** Makes each put return the key's values. The next put writes their union, plus one new number. */
 function counterHabits(session: string): SessionHabits {
   return {
     wantsValues: true,
@@ -98,7 +99,7 @@ function counterHabits(session: string): SessionHabits {
   };
 }
 
-/** The values on the first replica, as all replicas are equal at the end. */
+/** Summarises the final values on the first replica; all replicas are equal at the end. */
 function leftIn({ history, final }: ClusterRun): Left {
   const siblings = final.get(KEY)?.[0]?.siblings ?? [];
   const puts = history.filter(({ f, type }) => f === "put" && type === "ok").length;
@@ -107,12 +108,14 @@ function leftIn({ history, final }: ClusterRun): Left {
 
 function judgeLeft({ puts, siblings, numbers }: Left): Verdict {
   const last = Math.min(2, puts);
-  const message = `${siblings} siblings with ${numbers} numbers are left of ${puts} puts`;
+  const message =
+    `after ${puts} puts, ${siblings} siblings with ${numbers} distinct numbers remain, ` +
+    `expected ${last} siblings with ${puts} numbers`;
   const holds = siblings === last && numbers === puts;
   return judgeClaims("explosion", puts, [{ holds, message }]);
 }
 
-/** Means per run. */
+/** Computes the means per run, for each conflict policy. */
 function figures(counts: Counts): Figures {
   const lefts = Object.entries(counts as unknown as Record<string, Left>);
   return Object.fromEntries(
@@ -125,9 +128,13 @@ function figures(counts: Counts): Figures {
 
 export const siblingExplosion = comparingScenario({
   name: "sibling-explosion",
-  description: "two clients alternately write a key: siblings by dvv, vector-clock and lww",
+  description:
+    "two clients alternately write one key; compares the siblings under dvv, vector-clock and lww",
   bugs: [
-    { name: "context-ignored", description: "a write does not replace what its client had read" },
+    {
+      name: "context-ignored",
+      description: "a write does not replace the versions that its client had read",
+    },
   ],
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
@@ -137,7 +144,7 @@ export const siblingExplosion = comparingScenario({
     }),
   judge: (policy, run) => {
     const left = leftIn(run);
-    // The other policies keep too many or too few values, which the scenario demonstrates.
+    // The other policies are expected to keep too many or too few values, so they are not checked.
     const isRight = policy === "dvv";
     const verdicts = isRight ? [judgeLeft(left), checkSiblings(run.history, run)] : [];
     return { verdicts, counts: { ...left } };

@@ -1,18 +1,19 @@
-// Scenarios: nodes lose their disks (disk-loss), or bits on them change (corruption), during
-// requests and all other faults.
+// Scenarios: nodes lose their disks (disk-loss), or bits on their disks flip (corruption),
+// concurrently with requests and all other faults.
 //
-// Losses are repeated, and affect as many nodes at a time as acknowledged writes can survive: W - 1
-// holders of a key, until each has recovered (loss-guard.ts). So the promises are those of a
-// cluster without losses. In some seeds losses are random, in others they come at the worst moment:
+// Data loss is repeated, and affects as many nodes at a time as acknowledged writes can survive: W
+// - 1 replicas of a key, until each has recovered (loss-guard.ts). The guarantees are therefore the
+// same as without data loss. In some seeds the losses are random; in others they are scripted for
+// the worst moment:
 //
-//   out of reach   Writes reach a quorum while the other replicas are cut off. Then one node of the
-//                  quorum loses its data, just when the others return and the rest of the quorum is
-//                  cut off. If it only copies from the nodes that it reaches, it misses the writes.
-//   under way      A write reaches one replica at once, some late, and the others never. The first
-//                  replica loses its disk, and returns before the write arrives at the replicas
+//   unreachable    Writes reach a quorum while the other replicas are cut off. Then one node of the
+//                  quorum loses its data, just when the other replicas return and the rest of the
+//                  quorum is cut off. If it copies only from reachable nodes, it misses the writes.
+//   in flight A write reaches one replica immediately, some late, and the rest never. The first
+//                  replica loses its disk, and restarts before the write arrives at the replicas
 //                  from which it copies the lost data.
-//   everywhere     The disks of most nodes are damaged at once, each in records of other keys. No
-//                  store is intact, but no record is damaged on all of them.
+//   everywhere     The disks of most nodes are corrupted at once, each in the records of different
+//                  keys. No store is intact, but no record is corrupt on all nodes.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
@@ -49,15 +50,21 @@ const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["kill", "kill-in-write", "power-loss", "full-disk"] as const),
 ];
 
-/** If every disk is damaged, each node needs many keys, and in more than the ends of logs. */
+/**
+ * The workload for corrupting every disk. Each node needs many keys, and enough data that they are
+ * not all in the log tails, which are never corrupted.
+ */
 const WIDE = { keys: 120, valueBytes: 4000 };
 
 type DiskFault = Extract<SimulatedFault, { readonly kind: Loss }>;
 
-/** Only one node is damaged in each of these periods, so that no two are down at the same time. */
+/** Only one node is corrupted in each time slot, so that no two are down at the same time. */
 const SLOT_MS = 300;
 
-/** Damage while a node is stopped is found when it starts. */
+/**
+ * The faults for each kind of loss. Corruption is injected while the node is down, so that the node
+ * detects it at startup.
+ */
 const LOSE: Readonly<Record<Loss, Lose>> = {
   "disk-loss": (node, atMs, forMs) => [{ kind: "disk-loss", node, atMs, forMs }],
   corruption: (node, atMs, forMs) => [
@@ -67,21 +74,24 @@ const LOSE: Readonly<Record<Loss, Lose>> = {
 };
 
 const BUGS: Scenario["bugs"] = [
-  { name: "serves-while-rebuilding", description: "a replica that lacks keys answers reads" },
+  {
+    name: "serves-while-rebuilding",
+    description: "a replica that is still missing keys serves reads",
+  },
   { name: "rebuilt-from-one", description: "a rebuild ends after copying from a single replica" },
   {
     name: "no-epochs",
-    description: "a replica that lost its data keeps its actor id, and reuses numbers",
+    description: "a replica that lost its data keeps its actor id, and reuses counter values",
   },
 ];
 
 const DAMAGE_BUGS: Scenario["bugs"] = [
   {
     name: "empty-store-is-whole",
-    description: "a node that set its store aside answers reads from the empty one",
+    description: "a node that quarantined its corrupt store serves reads from the new, empty store",
   },
-  { name: "sound-keys-given-up", description: "nothing is read from a damaged store" },
-  { name: "damage-is-nothing", description: "a damaged record is treated as absent" },
+  { name: "sound-keys-given-up", description: "intact keys are not salvaged from a corrupt store" },
+  { name: "damage-is-nothing", description: "a corrupt record is treated as absent" },
 ];
 
 function drawOf(loss: Loss) {
@@ -95,6 +105,7 @@ function drawOf(loss: Loss) {
     const bare: SimulatedCluster = {
       ringNodes: ids.map((id, i) => ({ id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" })),
       ...USUAL_CLUSTER,
+      // `requestMemory` is the number of request ids kept per key to detect retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
       ask: {
         read: { count: n - write + 1 },
@@ -132,7 +143,7 @@ function drawOf(loss: Loss) {
       const { valueBytes } = WIDE;
       return { ...plan, faults, operations, shape: { ...bare, ring, valueBytes } };
     }
-    // Half of the other seeds have random losses, the rest have the worst cases.
+    // Half of the remaining seeds have random losses, and half have the scripted worst cases.
     const faults =
       own.nextBelow(2) === 0
         ? drawChaos(random.split("faults"), loss, ids, virtualMs)
@@ -163,7 +174,8 @@ function drawChaos(
   const others = drawFaults(random.split("others"), { ...settings, kinds: KINDS, everyMs: 2500 });
   const losses = drawFaults(random.split("losses"), { ...settings, kinds: [loss], everyMs: 1000 });
   if (loss === "disk-loss") return [...others, ...losses];
-  // A node that has its data in memory finds damage late, which would delay all later losses.
+  // Restart each corrupted node: a running node with its data in memory detects corruption late,
+  // which would delay all later losses.
   const bySlot = new Map(losses.map((it) => [Math.floor(it.atMs / SLOT_MS), it as DiskFault]));
   const found = [...bySlot].flatMap(([slot, { node }]) => {
     return LOSE.corruption(node, slot * SLOT_MS, SLOT_MS / 2);
@@ -171,12 +183,12 @@ function drawChaos(
   return [...others, ...found];
 }
 
-/** Makes a replica lose its data, and return after `forMs`. */
+/** Returns the faults that make a replica lose its data and restart after `forMs`. */
 type Lose = (node: NodeId, atMs: number, forMs: number) => readonly SimulatedFault[];
 
 interface StoryParts {
   readonly nodes: readonly NodeId[];
-  /** The holders of the key of each operation. */
+  /** For each operation, the replicas of its key. */
   readonly holders: readonly (readonly NodeId[])[];
   /** The number of replicas that acknowledge a write. */
   readonly copies: number;
@@ -185,12 +197,16 @@ interface StoryParts {
   readonly lose: Lose;
 }
 
-/** The time between the beginnings of two stories; each takes less. */
+/** The time between the starts of two scripts; each script takes less than this. */
 const EVERY_MS = 7500;
+/** How long the replicas outside the write quorum are partitioned away. */
 const LACKING_MS = 1500;
+/** How long the rest of the write quorum is partitioned away afterwards. */
 const AWAY_MS = 5000;
 const UNDER_WAY_MS = 100;
-/** Less than the time after which a client asks another coordinator. */
+/**
+ * The delay of a late write; shorter than the time after which a client tries another coordinator.
+ */
 const LATE_MS = 350;
 const NEVER_MS = 3000;
 
@@ -239,10 +255,13 @@ function underWay(
 }
 
 const BITS_MAX = 60;
-/** Stores recover in less time, except for writes shortly before the last damage. */
+/**
+ * The time between two rounds of corruption. Stores recover faster than this, except for writes
+ * made shortly before the previous round.
+ */
 const AGAIN_MS = 4000;
 
-/** Damages the disks of most nodes repeatedly. Some nodes keep running, others restart. */
+/** Corrupts the disks of most nodes repeatedly. Some nodes keep running, and others restart. */
 function drawDamageEverywhere(
   random: RandomStream,
   { nodes, fromMs, untilMs }: Pick<StoryParts, "nodes" | "fromMs" | "untilMs">,
@@ -271,9 +290,10 @@ function countsOf({ world }: ClusterRun): Counts {
     keysTaken: 0,
     bytesTaken: 0,
     readsRefused: 0,
+    // The total duration of all rebuilds.
     msUntilWhole: 0,
   };
-  /** The time since which each node is incomplete. */
+  /** The start time of each node's current rebuild. */
   const lacking = new Map<NodeId, number>();
   for (const { node, event } of world.nodeEvents) {
     if (event.kind === "damage") counts.damageFound++;
@@ -310,7 +330,8 @@ function scenarioOf(name: Loss, description: string): Scenario {
     bugs: name === "corruption" ? [...BUGS, ...DAMAGE_BUGS] : BUGS,
     envelope: {
       machinesDownAtOnce: 2,
-      lossesUntilWhole: "W-1 of the holders of a key",
+      // How many replicas may be missing data at once, until they have been rebuilt.
+      lossesUntilWhole: "W-1 of the replicas of a key",
       membershipChanges: 0,
     },
     draw: drawOf(name),
@@ -332,10 +353,10 @@ function scenarioOf(name: Loss, description: string): Scenario {
 
 export const diskLoss = scenarioOf(
   "disk-loss",
-  "nodes lose their disks repeatedly and are refilled, while reads stay regular",
+  "nodes repeatedly lose their disks and are rebuilt, while reads stay regular",
 );
 
 export const corruptionScenario = scenarioOf(
   "corruption",
-  "bits on disks change: the damage is found and repaired, and never returned to clients",
+  "bits flip on disks: the corruption is detected and repaired, and never returned to clients",
 );

@@ -1,5 +1,5 @@
-// Injects the faults of a schedule. Faults of one kind may overlap: each adds its effect at its
-// beginning, and removes exactly that at its end.
+// Injects the faults of a schedule. Faults of the same kind may overlap: each adds its effect when
+// it begins, and removes exactly that effect when it ends.
 
 import type { NodeId } from "../../runtime.ts";
 import type {
@@ -19,7 +19,7 @@ interface FaultTarget {
   readonly network: SimulatedNetwork;
   readonly machines: ReadonlyMap<NodeId, SimulatedMachine>;
   readonly onFault: (fault: SimulatedFault, phase: "begin" | "end") => void;
-  /** Called before a fault begins; false prevents it. Default: all are allowed. */
+  /** Called before a fault begins; returning false skips the fault. Default: all are allowed. */
   readonly allows?: ((fault: SimulatedFault) => boolean) | undefined;
 }
 
@@ -41,9 +41,9 @@ export function scheduleFaults(target: FaultTarget, faults: readonly SimulatedFa
   }
 }
 
-/** Schedules a callback at an absolute time of the world. */
+/** Schedules a callback at an absolute virtual time. */
 function later({ scheduler }: FaultTarget, atMs: number, callback: () => void): void {
-  // A time of now in milliseconds may give a little less when it is multiplied.
+  // Round, because converting the current time from ms to µs may give a value slightly in the past.
   scheduler.schedule(Math.round(atMs * 1000) - scheduler.nowUs, callback);
 }
 
@@ -141,7 +141,10 @@ function end(target: FaultTarget, fault: SimulatedFault): void {
   }
 }
 
-/** Also affects the links of clients. */
+/**
+ * Adds (`by` = 1) or removes (-1) message loss, duplication and reordering on all links, including
+ * those of clients.
+ */
 function addFlaky(target: FaultTarget, fault: FlakyFault, by: 1 | -1): void {
   const { nodes } = target.network;
   for (const from of nodes) {
@@ -178,7 +181,10 @@ function farApart({ order, reach }: RingFault): [NodeId, NodeId][] {
   return pairs;
 }
 
-/** Also affects the links of clients. */
+/**
+ * Adds (`by` = 1) or removes (-1) message loss, duplication and reordering on all links, including
+ * those of clients.
+ */
 function clogNode({ network }: FaultTarget, { node, atMs, forMs }: NodeClogFault): void {
   const untilUs = (atMs + forMs) * 1000;
   for (const other of network.nodes) {
@@ -189,7 +195,7 @@ function clogNode({ network }: FaultTarget, { node, atMs, forMs }: NodeClogFault
   }
 }
 
-/** Sends malformed bytes that begin like a message, spread over the time of the fault. */
+/** Sends malformed datagrams that begin like a message, spread over the duration of the fault. */
 function sendNoise(target: FaultTarget, { node, datagrams, atMs, forMs }: NoiseFault): void {
   for (let i = 0; i < datagrams; i++) {
     const length = (i * 7) % 40;

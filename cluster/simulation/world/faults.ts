@@ -1,9 +1,9 @@
-// Faults as data, so that a schedule can be printed, reduced and repeated. `FaultCounts` counts how
-// often each kind had an effect.
+// Faults are plain data, so that a schedule can be printed, shrunk and replayed. `FaultCounts`
+// counts how often each kind had an effect.
 
 import type { NodeId } from "../../runtime.ts";
 
-/** The keys whose hash modulo the divisor is the remainder. */
+/** A subset of keys: those whose hash modulo `divisor` equals `remainder`. */
 export type KeyShare = readonly [remainder: number, divisor: number];
 
 interface Spell {
@@ -19,14 +19,14 @@ export interface FlakyFault extends Spell {
   readonly reorderPercent: number;
 }
 
-/** The nodes of the group and the others cannot reach each other; a bridge can reach both. */
+/** Nodes in `group` and nodes outside it cannot reach each other; `bridge` can reach both sides. */
 export interface PartitionFault extends Spell {
   readonly kind: "partition";
   readonly group: readonly NodeId[];
   readonly bridge?: NodeId;
 }
 
-/** Each node reaches only nodes that are at most `reach` places away, around the ring. */
+/** The nodes form a circle in `order`; each reaches only those at most `reach` positions away. */
 export interface RingFault extends Spell {
   readonly kind: "ring";
   readonly order: readonly NodeId[];
@@ -65,7 +65,7 @@ interface SlowDiskFault extends Spell {
   readonly factor: number;
 }
 
-/** The disk has space for `freeBytes` more, until the end of the fault. */
+/** The disk has only `freeBytes` of free space until the end of the fault. */
 interface FullDiskFault extends Spell {
   readonly kind: "full-disk";
   readonly node: NodeId;
@@ -79,15 +79,15 @@ export interface NoiseFault extends Spell {
   readonly datagrams: number;
 }
 
-/** The process is killed at `atMs`, and another one starts after `forMs`. */
+/** The process is killed at `atMs`, and a new process starts after `forMs`. */
 export interface DeathFault extends Spell {
   readonly kind: "kill" | "power-loss" | "disk-loss";
   readonly node: NodeId;
 }
 
 /**
- * The process is asked to stop at `atMs`, and another one starts after `forMs`. If the old one is
- * still stopping by then, it is killed.
+ * The process begins a graceful shutdown at `atMs`, and a new process starts after `forMs`. If the
+ * old process is still shutting down by then, it is killed.
  */
 interface RestartFault extends Spell {
   readonly kind: "restart";
@@ -99,12 +99,12 @@ interface BlackoutFault extends Spell {
   readonly kind: "blackout";
 }
 
-/** The process is killed during the `changes`-th change of its disk after `atMs`. */
+/** The process is killed during the n-th disk modification after `atMs`, where n is `changes`. */
 interface WriteDeathFault extends Spell {
   readonly kind: "kill-in-write";
   readonly node: NodeId;
   readonly changes: number;
-  /** If that change is a write, this share of its bytes reaches the disk. */
+  /** If that modification is a write, this percentage of its bytes reaches the disk. */
   readonly writtenPercent: number;
 }
 
@@ -112,17 +112,17 @@ interface ClockFault {
   readonly kind: "clock-jump";
   readonly atMs: number;
   readonly node: NodeId;
-  /** The jump of the clock; negative for a jump back. */
+  /** How far the clock jumps; negative for a jump backwards. */
   readonly byMs: number;
 }
 
-/** Bits on the disk change, whether the process runs or not. */
+/** Bits on the disk flip, whether or not the process is running. */
 interface CorruptionFault {
   readonly kind: "corruption";
   readonly atMs: number;
   readonly node: NodeId;
   readonly bits: number;
-  /** Damages only records of these keys. Default: anything on the disk. */
+  /** Corrupts only the records of these keys. Default: anything on the disk. */
   readonly share?: KeyShare;
 }
 
@@ -181,7 +181,7 @@ export class FaultCounts {
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
   }
 
-  /** The counts by kind, sorted; kinds without an effect are omitted. */
+  /** Returns the counts sorted by kind; kinds that had no effect are omitted. */
   byKind(): Record<string, number> {
     return Object.fromEntries([...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1)));
   }

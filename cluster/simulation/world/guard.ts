@@ -1,20 +1,21 @@
 // Isolates a simulation from the real system. During a run, real clocks, timers, randomness, files,
-// connections, threads and processes throw when code of the simulation uses them, as their results
-// and timing would differ in every run.
+// connections, threads and processes throw when simulated code uses them, because their results and
+// timing would differ between runs.
 //
-// Steps of `whileForbidden`:
-//  1. The forbidden functions are replaced, also for modules that have already imported them by
+// Steps of `runIsolated`:
+//  1. The forbidden functions are replaced, even in modules that have already imported them by
 //     name.
-//  2. The work runs in its own asynchronous context. A replacement throws in this context, and
-//     behaves normally everywhere else, so that a test runner in the same process is not affected.
-//  3. After the work the original functions are restored, and the first stray call is thrown, even
-//     if the calling code caught the error.
+//  2. The work runs in its own asynchronous context. A replacement throws in this context and
+//     behaves normally everywhere else, so a test runner in the same process is not affected.
+//  3. Afterwards the original functions are restored, and the error of the first forbidden call is
+//     rethrown, even if the calling code caught it.
 //
-// A function that was copied from its module earlier (`const { now } = Date`) cannot be replaced;
-// therefore test/tidy.test.ts bans these names from the sources.
+// A function that was copied from its module earlier (`const { now } = Date`) cannot be replaced,
+// so test/tidy.test.ts bans these names from the sources.
 //
-// `tellingRejections` uses the same context to find promises of the simulation. An unhandled
-// rejection would end the process; in a simulation it is a bug of the code under test.
+// `runReportingRejections` also uses an asynchronous context, to identify the simulation's
+// promises. An unhandled rejection would terminate the process; in a simulation it is reported as a
+// bug in the code under test.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import childProcess from "node:child_process";
@@ -36,12 +37,12 @@ export class StrayCallError extends Error {
   readonly code = "SIMULATION_STRAY_CALL";
 
   constructor(what: string) {
-    super(`${what} was called in a simulation; take it from the Runtime (cluster/runtime.ts)`);
+    super(`${what} was called in a simulation; use the Runtime (cluster/runtime.ts) instead`);
     this.name = "StrayCallError";
   }
 }
 
-/** The state of one guarded run, with its first stray call. */
+/** The state of one isolated run: the error of its first forbidden call, if any. */
 interface Guarded {
   stray: StrayCallError | undefined;
 }
@@ -59,8 +60,8 @@ const guarded = new AsyncLocalStorage<Guarded>();
 const laterForReal = globalThis.setImmediate;
 
 /**
- * Waits for a turn of the real event loop, which ends when the queue of microtasks is empty. The
- * scheduler needs it, and code under simulation cannot call it.
+ * Waits for one tick of the real event loop, which drains the microtask queue. The scheduler needs
+ * this, but cannot call `setImmediate` itself during a simulation.
  */
 export function realTurn(): Promise<void> {
   return new Promise((resolve) => {
@@ -68,7 +69,7 @@ export function realTurn(): Promise<void> {
   });
 }
 
-/** All functions exported by a module that `isMeant` selects, except classes. */
+/** Forbids all functions that a module exports and that `isSelected` accepts, except classes. */
 function allOf(owner: object, isMeant: (name: string) => boolean = () => true): Forbidden {
   const isFunction = (name: string): boolean => typeof Reflect.get(owner, name) === "function";
   const names = Object.keys(owner).filter((name) => /^[a-z]/.test(name) && isFunction(name));
@@ -106,16 +107,16 @@ const FORBIDDEN: readonly Forbidden[] = [
   { owner: net, names: ["connect", "createConnection", "createServer"] },
 ];
 
-/** Runs the work without access to the real system. Throws StrayCallError. */
+/** Runs the work without access to the real system. Throws StrayCallError if it attempts any. */
 export async function whileForbidden(work: () => Promise<void>): Promise<void> {
   const run: Guarded = { stray: undefined };
   const kept: (() => void)[] = [];
   for (const { owner, names, prefix = "", isPure = () => false } of FORBIDDEN) {
     for (const name of names) {
       const original = Reflect.getOwnPropertyDescriptor(owner, name);
-      if (original === undefined) continue; // Missing in older Node.
+      if (original === undefined) continue; // Missing in older versions of Node.
       kept.push(() => Reflect.defineProperty(owner, name, original));
-      // Reads the property, as some are getters that load their value.
+      // Use `Reflect.get`, because some properties are getters that load their value lazily.
       const value = refusing(Reflect.get(owner, name), `${prefix}${name}`, isPure);
       const enumerable = original.enumerable === true;
       Reflect.defineProperty(owner, name, { value, enumerable, configurable: true });
@@ -131,7 +132,7 @@ export async function whileForbidden(work: () => Promise<void>): Promise<void> {
   if (run.stray !== undefined) throw run.stray;
 }
 
-/** The original function, except that it throws for code under simulation. */
+/** Wraps a function so that it throws when called by code under simulation. */
 function refusing(
   original: (...given: unknown[]) => unknown,
   name: string,
@@ -171,7 +172,7 @@ export async function tellingRejections(
       own(error);
       return;
     }
-    // Without this listener, the rejection would have ended the process.
+    // Without this listener, the rejection would have terminated the process.
     if (others.length === 0) throw error;
     for (const other of others) other.call(process, error, promise);
   };
@@ -179,7 +180,7 @@ export async function tellingRejections(
   process.on(EVENT, onRejection);
   try {
     await watched.run(tell, work);
-    // Unhandled rejections are reported when no microtask is left.
+    // Node reports unhandled rejections only once the microtask queue is empty.
     await realTurn();
   } finally {
     process.removeListener(EVENT, onRejection);

@@ -2,7 +2,7 @@
 //
 // Invariants:
 //  I1. A dead process does nothing: its timers, datagrams, syncs and promises are ignored.
-//  I2. A new process finds only the disk of the previous one.
+//  I2. Only one process runs at a time, and it inherits only the disk from the previous one.
 
 import assert from "node:assert";
 import { isDeepStrictEqual } from "node:util";
@@ -19,13 +19,13 @@ import { hashBytes } from "./trace.ts";
 export interface Process {
   /** Opens the store and sets the handlers; rejects on failure. */
   start(): Promise<void>;
-  /** Shuts down in order, which may take time. A process without `stop` is killed. */
+  /** Shuts down gracefully, which may take time. A process without `stop` exits immediately. */
   stop?(): Promise<void>;
 }
 
 /**
- * Creates a process. Its background work must be passed to `watch`, which distinguishes bugs of the
- * process from the end of the machine.
+ * Creates a process. It must pass its background work to `watch`, which distinguishes failures
+ * caused by bugs from failures caused by a crash of the machine.
  */
 export type Boot = (runtime: Runtime, watch: (work: Promise<unknown>) => void) => Process;
 
@@ -53,12 +53,12 @@ export class SimulatedMachine {
   readonly disk = new MemoryDisk();
   readonly wallClock: WallClock;
   readonly #parts: MachineParts;
-  /** Incremented at each start and end, so that it is odd while a process runs. */
+  /** Incremented whenever a process starts or ends, so it is odd while a process is running. */
   #run = 0;
   starts = 0;
   /** Whether the machine is switched off, so that the end of a fault does not start it. */
   #isOff = false;
-  /** The factor on the duration of syncs. */
+  /** The multiplier for the duration of syncs. */
   #diskSlowness = 1;
   #corruptions = 0;
   #process: Process | undefined;
@@ -77,14 +77,14 @@ export class SimulatedMachine {
     return this.#run % 2 === 1;
   }
 
-  /** Whether the process was asked to stop and is still running. */
+  /** Whether the process is in a graceful shutdown. */
   get isStopping(): boolean {
     return this.#isStopping;
   }
 
   /** Starts a process, which may die before it is ready. */
   start(): void {
-    assert(!this.isRunning, "I2: one process at a time");
+    assert(!this.isRunning, "a process is already running on this machine (invariant I2)");
     this.#run++;
     this.starts++;
     this.#parts.onEvent(MachineEvent.start, this.starts);
@@ -96,7 +96,7 @@ export class SimulatedMachine {
     watch(this.#process.start());
   }
 
-  /** Asks the process to stop; it may continue to run for a while. */
+  /** Begins a graceful shutdown; the process may keep running for a while. */
   stop(): void {
     if (!this.isRunning || this.#isStopping) return;
     this.#isStopping = true;
@@ -120,19 +120,19 @@ export class SimulatedMachine {
     this.start();
   }
 
-  /** Ends the machine and its data for good. */
+  /** Switches the machine off and erases its disk. The end of a fault does not restart it. */
   switchOff(): void {
     if (this.isRunning) this.#end();
     this.#isOff = true;
     this.disk.wipe();
   }
 
-  /** Adds to the factor on the duration of syncs; a negative value reverts this. */
+  /** Adds to the multiplier for the duration of syncs; a negative value reverts this. */
   addDiskSlowness(times: number): void {
     this.#diskSlowness += times;
   }
 
-  /** Limits the disk to `freeBytes` more. */
+  /** Limits the free space on the disk to `freeBytes`. */
   limitDisk(freeBytes: number): void {
     let usedBytes = 0;
     for (const bytes of this.disk.files().values()) usedBytes += bytes.length;
@@ -143,7 +143,7 @@ export class SimulatedMachine {
     if (this.#receive("nobody", datagram)) this.#parts.counts.add("noise");
   }
 
-  /** Ends all faults of the machine, and starts a process if none runs. */
+  /** Ends any crash fault on the machine, and starts a process if none is running. */
   recover(): void {
     if (this.#isOff) return;
     if (this.#isStopping) this.kill();
@@ -160,7 +160,7 @@ export class SimulatedMachine {
     this.disk.kill();
   }
 
-  /** Kills the process and loses unsynced writes. Without a loss this counts as a kill. */
+  /** Kills the process and drops unsynced writes. If no data is lost, this counts as a kill. */
   losePower(): void {
     if (!this.isRunning) return;
     this.#end();
@@ -177,7 +177,7 @@ export class SimulatedMachine {
     this.disk.wipe();
   }
 
-  /** Changes bits of its files; with a share only in records of these keys. */
+  /** Flips bits in the machine's files; if `keys` is given, only in the records of those keys. */
   corruptDisk(bits: number, share?: KeyShare): void {
     const random = this.#parts.random.split(`corruption ${this.#corruptions++}`);
     const changed =
@@ -187,7 +187,7 @@ export class SimulatedMachine {
     if (changed > 0) this.#parts.counts.add("corruption");
   }
 
-  /** Kills the process during the n-th change of its disk from now on. */
+  /** Kills the process during the n-th modification of its disk from now on. */
   killInWrite(n: number, writtenShare: number): void {
     if (this.isRunning) this.disk.crashAt(n, writtenShare);
   }
@@ -197,7 +197,10 @@ export class SimulatedMachine {
     if (run === this.#run && !this.#diedInWrite()) this.#parts.onError(error);
   }
 
-  /** Whether a disk write killed the process, however it handled the error. */
+  /**
+   * Ends the process if a `killInWrite` fault has fired, regardless of how the process handled the
+   * disk error. Returns whether it had fired.
+   */
   #diedInWrite(): boolean {
     if (!this.disk.hasCrashed) return false;
     this.#parts.counts.add("kill-in-write");
@@ -315,13 +318,13 @@ class WallClock {
 }
 
 /**
- * The end of a log is never damaged, since damage there looks like the torn tail of a crash and
- * cannot be detected. This size exceeds all writes that are acknowledged together.
+ * The size of the log tail that is never corrupted, because corruption there looks like a torn
+ * write after a crash and cannot be detected. It exceeds the size of any group commit.
  */
 const LOG_END_BYTES = 8 * 1024;
 const LOG_OF_DATA = /\/keyspaces\/.*\/data\/(\d+)\.(log|snap)$/;
 
-/** Changes bits anywhere except at the ends of logs. Returns the number of changed bits. */
+/** Flips bits anywhere except in log tails. Returns the number of flipped bits. */
 function rotAnywhere(disk: MemoryDisk, random: RandomStream, bits: number): number {
   const bytesOf = (file: string, sizeBytes: number): number => {
     return file.endsWith(".log") ? Math.max(0, sizeBytes - LOG_END_BYTES) : sizeBytes;
@@ -330,8 +333,9 @@ function rotAnywhere(disk: MemoryDisk, random: RandomStream, bits: number): numb
 }
 
 /**
- * Changes bits only in records of these keys, in engines with a log. So several disks can be
- * damaged at once without damaging a key on all of them. Returns the number of changed bits.
+ * Flips bits only in the records of the given keys, in engines with a log. This lets several disks
+ * be corrupted at once without corrupting any key on all of them. Returns the number of flipped
+ * bits.
  */
 function rotShare(disk: MemoryDisk, random: RandomStream, bits: number, share: KeyShare): number {
   const records = recordsOf(disk, share);

@@ -1,19 +1,19 @@
-// Draws a schedule of faults, which fault-injector.ts injects.
+// Generates a random schedule of faults, which fault-injector.ts injects.
 //
 // Steps:
-//  1. The seed enables or disables each kind, so that some runs have many kinds and others only one
-//     (swarm testing: Groce et al., ISSTA 2012).
-//  2. Faults begin at random times of the chaos, and end within it.
-//  3. At most `deadMax` machines are down at a time, so that the others can continue. A blackout
-//     affects all machines, and comes only when none is down. No machine has two fatal faults at a
-//     time.
+//  1. The seed enables or disables each kind of fault, so some runs have many kinds and others only
+//     one (swarm testing: Groce et al., ISSTA 2012).
+//  2. Faults begin at random times in the chaos phase, and end within it.
+//  3. At most `deadMax` machines are down at a time, so that the rest can make progress. A blackout
+//     affects all machines, and happens only when none is down. No machine has two crash faults at
+//     a time.
 
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import type { SimulatedFault } from "./faults.ts";
 
 export interface ChaosSettings {
   readonly nodes: readonly NodeId[];
-  /** All faults end before this time. */
+  /** The duration of the chaos phase. All faults end by this time. */
   readonly chaosMs: number;
   readonly kinds: readonly SimulatedFault["kind"][];
   /** The maximum number of machines that are down at a time. */
@@ -24,10 +24,10 @@ export interface ChaosSettings {
 
 const LONGEST_MS = 3000;
 const BITS_MAX = 100;
-/** The time in which a process opens its files. */
+/** The time that a starting process needs to open its files. */
 const OPENING_MS = 1000;
 
-/** The kinds of faults that end a process. Another one starts at their end. */
+/** The kinds of faults that kill a process. A new process starts when the fault ends. */
 export const DEATHS: ReadonlySet<SimulatedFault["kind"]> = new Set([
   ...(["kill", "kill-in-write", "power-loss", "disk-loss", "blackout"] as const),
 ]);
@@ -62,8 +62,8 @@ export function drawFaults(random: RandomStream, settings: ChaosSettings): Simul
 }
 
 /**
- * Leaves out full disks of machines that start meanwhile. A process that finds no room for its
- * files ends, and only an operator would start it again.
+ * Removes the full-disk faults during which the machine would restart. A process that has no free
+ * space for its files exits at startup, and only an operator would start it again.
  */
 export function withRoomToStart(faults: readonly SimulatedFault[]): SimulatedFault[] {
   return faults.filter((fault) => {
@@ -71,7 +71,10 @@ export function withRoomToStart(faults: readonly SimulatedFault[]): SimulatedFau
   });
 }
 
-/** An earlier death also counts, since a starting node opens and creates files. */
+/**
+ * Whether `fault` crashes the node during the given period. A restart shortly before the period
+ * also counts, because a starting node opens and creates files.
+ */
 function isDeathWithin(
   fault: SimulatedFault,
   { node, atMs, forMs }: { readonly node: NodeId; readonly atMs: number; readonly forMs: number },
@@ -81,7 +84,7 @@ function isDeathWithin(
   return isOurs && fault.atMs <= atMs + forMs && fault.atMs + fault.forMs + OPENING_MS >= atMs;
 }
 
-/** The nodes that are down during the fault. */
+/** Returns the nodes that are down during the fault. */
 function dyingOf(
   kind: SimulatedFault["kind"],
   node: NodeId,

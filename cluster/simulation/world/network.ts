@@ -1,5 +1,5 @@
-// A network of datagrams between nodes. The seed and the faults determine whether a datagram is
-// lost, delayed, duplicated or reordered.
+// A simulated datagram network between nodes. The seed and the faults determine whether a datagram
+// is lost, delayed, duplicated or reordered.
 //
 // Steps of `send`:
 //  1. The datagram is dropped if the link is cut, or by a random loss.
@@ -20,14 +20,19 @@ import type { FaultCounts } from "./faults.ts";
 import type { EventKind, Scheduler } from "./scheduler.ts";
 import type { Distance } from "./wan.ts";
 
-/** The state of one directed link. Each fault adds to it, and later subtracts the same. */
+/**
+ * The state of one directed link. A fault adds to these fields, and subtracts the same when it
+ * ends.
+ */
 export interface LinkState {
-  /** Integers, so that each change can be reverted exactly. */
+  /** The percentages are integers, so that each change can be reverted exactly. */
   lossPercent: number;
   duplicatePercent: number;
-  /** The share of datagrams that take ten times as long, so that others overtake them. */
+  /** The percentage of datagrams that take ten times as long, so that later ones overtake them. */
   reorderPercent: number;
-  /** The number of partitions that cut the link; `oneWayCuts` cut only this direction. */
+  /**
+   * The number of partitions that cut the link; `oneWayCuts` counts cuts of this direction only.
+   */
   partitions: number;
   oneWayCuts: number;
   cloggedUntilUs: number;
@@ -50,7 +55,9 @@ class Link implements LinkState {
     this.distance = distance;
   }
 
-  /** The additional delay to another data centre. Jitter is squared: long delays are rare. */
+  /**
+   * Draws the additional delay to another data centre. Jitter is squared, so long delays are rare.
+   */
   wayUs(): number {
     if (this.distance === undefined) return 0;
     const { oneWayMs, jitterMs } = this.distance;
@@ -62,8 +69,8 @@ class Link implements LinkState {
 export type DistanceOf = (from: NodeId, to: NodeId) => Distance | undefined;
 
 /**
- * The delay of a datagram in microseconds, without distance and faults. Undefined for the default,
- * which is that of machines in one rack.
+ * Returns the delay of a datagram in microseconds, excluding distance and faults, or undefined to
+ * use the default, which models machines in one rack.
  */
 export type DelayOf = (
   from: NodeId,
@@ -72,7 +79,7 @@ export type DelayOf = (
   random: RandomStream,
 ) => number | undefined;
 
-/** Takes a datagram, and returns whether the receiver was running. */
+/** Receives a datagram, and returns whether the receiver was running. */
 type Receiver = (from: NodeId, datagram: Uint8Array) => boolean;
 
 export class SimulatedNetwork {
@@ -100,7 +107,7 @@ export class SimulatedNetwork {
     this.#delayOf = delayOf;
   }
 
-  /** `plain` is for a receiver that leaves no pending promises. */
+  /** Registers a node. Pass `plain` as `kind` if `receive` leaves no pending promises. */
   attach(node: NodeId, receive: Receiver, kind: EventKind = "promises"): void {
     this.#receivers.set(node, { receive, kind });
   }
@@ -109,12 +116,12 @@ export class SimulatedNetwork {
     return this.#link(from, to);
   }
 
-  /** Adds to the factor on the node's delays; a negative value reverts this. */
+  /** Adds to the multiplier for the node's delays; a negative value reverts this. */
   addSlowness(node: NodeId, times: number): void {
     this.#slowness.set(node, this.#slownessOf(node) + times);
   }
 
-  /** The factor on all delays of the node. */
+  /** Returns the multiplier for all delays of the node. */
   #slownessOf(node: NodeId): number {
     return this.#slowness.get(node) ?? 1;
   }
@@ -124,7 +131,7 @@ export class SimulatedNetwork {
     return [...this.#receivers.keys()];
   }
 
-  /** `once` prevents a duplicate of this datagram. */
+  /** Sends a datagram. Pass `once` as `copies` to prevent it from being duplicated. */
   send(from: NodeId, to: NodeId, datagram: Uint8Array, copies: "any" | "once" = "any"): void {
     const link = this.#link(from, to);
     if (link.partitions + link.oneWayCuts > 0) {
@@ -142,7 +149,10 @@ export class SimulatedNetwork {
     }
   }
 
-  /** With 0 percent no random number is drawn, so that other random decisions stay the same. */
+  /**
+   * Returns true with the given probability. At 0 percent it draws no random number, so that other
+   * random decisions stay the same.
+   */
   #happens(link: Link, percent: number): boolean {
     return percent > 0 && link.random.nextBelow(100) < percent;
   }
@@ -186,7 +196,7 @@ export class SimulatedNetwork {
   }
 }
 
-/** Ascending microseconds at equal steps of probability, from 0 to 1; at least two. */
+/** Delay quantiles in microseconds, at equal steps of probability from 0 to 1; at least two. */
 type DelayTable = readonly number[];
 
 /** Delays within a rack: half are below 0.25 ms, one in ten is above 0.6 ms. */
@@ -195,7 +205,7 @@ export const LAN_DELAY: DelayTable = [80, 140, 170, 195, 220, 250, 290, 340, 420
 export const SYNC_DELAY: DelayTable = [60, 80, 90, 100, 110, 120, 135, 160, 220, 500, 9000];
 
 export function drawDelayUs(random: RandomStream, table: DelayTable): number {
-  assert(table.length >= 2, "a table has at least two quantiles");
+  assert(table.length >= 2, "a delay table must have at least two quantiles");
   const place = random.nextDouble() * (table.length - 1);
   const below = Math.floor(place);
   const low = table[below]!;

@@ -1,22 +1,27 @@
 import type { NodeProbes, RandomStream } from "../../runtime.ts";
 
+/** A buggify site is enabled in one run in four, and then fires on one call in four. */
 const ONE_IN = 4;
 
+/**
+ * The simulation's hooks into nodes: `buggify` takes rare code paths at random (as in
+ * FoundationDB), `mark` counts how often code is reached, and `isPlanted` enables deliberate bugs.
+ */
 export class Probes implements NodeProbes {
   readonly #random: RandomStream;
   readonly #planted: string | undefined;
-  /** The random stream of each site; false if the site is disabled in this run. */
+  /** The random stream of each buggify site; false if the site is disabled in this run. */
   readonly #sites = new Map<string, RandomStream | false>();
   readonly #marks = new Map<string, number>();
   #isCalm = false;
 
-  /** @param planted the name of a planted bug */
+  /** @param planted the name of the deliberate bug to enable, if any */
   constructor(random: RandomStream, planted?: string) {
     this.#random = random;
     this.#planted = planted;
   }
 
-  /** Disables all sites, so that pending work can complete. */
+  /** Disables all buggify sites, so that pending work can complete. */
   calm(): void {
     this.#isCalm = true;
   }
@@ -42,7 +47,7 @@ export class Probes implements NodeProbes {
     return bug === this.#planted;
   }
 
-  /** The number of times that each mark was passed, sorted by name. */
+  /** Returns how often each mark was reached, sorted by name. */
   marks(): Record<string, number> {
     return Object.fromEntries([...this.#marks].sort(([a], [b]) => (a < b ? -1 : 1)));
   }

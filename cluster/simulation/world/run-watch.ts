@@ -1,18 +1,18 @@
 // Lets the caller observe the progress of a run, and interrupt it.
 //
-// The watch is passed through the asynchronous context, as in guard.ts, instead of the parameters
-// of every scenario. It does not affect a run, except by ending it.
+// The `RunWatch` is passed through the asynchronous context, as in guard.ts, rather than through
+// the parameters of every scenario. It does not affect a run, except by interrupting it.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 
 export interface RunWatch {
-  /** Called periodically with the virtual time of the world. */
+  /** Called periodically with the current virtual time. */
   onTime(virtualMs: number): void;
-  /** Called periodically; true ends the run. */
+  /** Called periodically; returning true interrupts the run. */
   isInterrupted(): boolean;
 }
 
-/** The run was interrupted, so there is nothing to judge. */
+/** The run was interrupted, so there is no result to check. */
 export class RunInterrupted extends Error {
   constructor() {
     super("the run was interrupted");
@@ -26,10 +26,10 @@ export function whileWatched<T>(watch: RunWatch, work: () => Promise<T>): Promis
   return watched.run(watch, work);
 }
 
-/** The number of events between two calls of the watch. */
+/** The number of events between two calls to the `RunWatch`. */
 const BEAT = 1024;
 
-/** Calls the watch of this context, if any. Throws RunInterrupted when it ends the run. */
+/** Polls the current context's `RunWatch`, if any. Throws RunInterrupted if it requests a stop. */
 export class RunBeat {
   readonly #watch = watched.getStore();
   #events = 0;

@@ -1,12 +1,12 @@
 // Virtual time: a queue of events that run in order on one thread.
 //
 // Steps of `run`:
-//  1. The event with the lowest (time, tie, number) is removed. The tie is random, so that
-//     simultaneous events have another order in each seed.
+//  1. The event with the lowest (time, tie-breaker, sequence number) is removed. The tie-breaker is
+//     random, so simultaneous events run in a different order for each seed.
 //  2. Its callback runs.
-//  3. If the callback may have left promises, a turn of the real event loop settles them, as it
-//     ends only when the queue of microtasks is empty. Events of the simulation itself leave none,
-//     and skip this.
+//  3. If the callback may have left pending promises, one tick of the real event loop settles them
+//     by draining the microtask queue. The simulator's own ("plain") events leave none, and skip
+//     this step.
 //
 // Invariants:
 //  I1. Time never runs backwards.
@@ -16,7 +16,7 @@ import assert from "node:assert";
 import type { RandomStream } from "../../runtime.ts";
 import { realTurn } from "./guard.ts";
 
-/** A handle consists of the number of the event and, in the lowest bits, its slot. */
+/** A handle consists of the event's sequence number and, in the lowest bits, its slot. */
 const SLOT_BITS = 20;
 const SLOTS = 2 ** SLOT_BITS;
 
@@ -30,7 +30,7 @@ export class Scheduler {
   readonly #callbacks: ((() => void) | undefined)[] = [];
   readonly #mayLeavePromises: boolean[] = [];
   readonly #freeSlots: number[] = [];
-  /** A binary heap of slots, by time, tie and number. */
+  /** A binary heap of slots, ordered by time, tie-breaker and sequence number. */
   #heap = new Int32Array(1024);
   #size = 0;
   #lastNumber = 0;
@@ -51,13 +51,13 @@ export class Scheduler {
   }
 
   /**
-   * Runs the callback after `delayUs`, rounded to whole microseconds. `plain` is for callbacks that
-   * leave no pending promises. Returns a handle for `cancel`.
+   * Runs the callback after `delayUs`, rounded to an integer. Pass `plain` as `kind` if the
+   * callback leaves no pending promises. Returns a handle for `cancel`.
    */
   schedule(delayUs: number, callback: () => void, kind: EventKind = "promises"): number {
-    assert(delayUs >= 0, "I1: nothing happens in the past");
+    assert(delayUs >= 0, "cannot schedule an event in the past (invariant I1)");
     const slot = this.#freeSlots.pop() ?? this.#callbacks.length;
-    assert(slot < SLOTS, `at most ${SLOTS} events wait at a time`);
+    assert(slot < SLOTS, `at most ${SLOTS} events can be pending at a time`);
     if (slot >= this.#times.length) this.#grow();
     this.#times[slot] = this.#nowUs + Math.round(delayUs);
     this.#ties[slot] = this.#random.nextInt32();
@@ -76,14 +76,17 @@ export class Scheduler {
     this.#callbacks[slot] = undefined;
   }
 
-  /** Runs all events up to `untilUs`, the new current time, or until `isDone` after an event. */
+  /**
+   * Runs all events up to `untilUs` and advances the time to it. Stops early if `isDone` returns
+   * true after an event.
+   */
   async run(untilUs: number, isDone: () => boolean = () => false): Promise<void> {
     while (this.#size > 0 && this.#times[this.#heap[0]!]! <= untilUs) {
       const slot = this.#take();
       const callback = this.#callbacks[slot];
       this.#release(slot);
       if (callback === undefined) continue;
-      assert(this.#times[slot]! >= this.#nowUs, "I1: time does not run backwards");
+      assert(this.#times[slot]! >= this.#nowUs, "time must not run backwards (invariant I1)");
       this.#nowUs = this.#times[slot]!;
       this.events++;
       const settles = this.#mayLeavePromises[slot]!;

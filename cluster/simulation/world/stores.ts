@@ -1,8 +1,8 @@
-// The engines of simulated nodes. They are chosen by the seed, loaded before the run, and opened
-// with a durability that survives a loss of power.
+// The storage engines of simulated nodes. They are chosen by the seed, loaded before the run, and
+// opened with a durability that survives a power loss.
 //
-// Three of four stores have the lowest limits that their engine allows, so that short runs include
-// flushes, compactions, merges and snapshot files, like stores of gigabytes.
+// Three in four stores have the lowest size limits that their engine allows, so that short runs
+// include flushes, compactions, merges and snapshot files, as gigabyte-sized stores would.
 
 import type { Durability, Engine, EngineModule, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -11,7 +11,7 @@ import { loadEngine } from "../../../engines/registry.ts";
 import type { NodeId, RandomStream, Runtime } from "../../runtime.ts";
 import type { SeedPlan } from "../scenario.ts";
 
-/** The durability of every store, unless a plan has another one. */
+/** The durability of every store, unless a plan overrides it. */
 export const STORE_DURABILITY: Durability = "group";
 const ENGINES = ["hashlog", "lsm", "memory"] as const;
 const DATA_DIR = "/data";
@@ -42,9 +42,9 @@ interface StorePlace {
 }
 
 /**
- * Opens a store on the disk of the runtime and with its clock. Each start of a node draws new
- * limits. The end of background work of an engine sets a mark, such as "lsm compaction". `watch`
- * gets all background work.
+ * Opens a store on the runtime's disk, with the runtime's clock. New size limits are drawn each
+ * time a node starts. When an engine finishes background work, a probe mark such as "lsm
+ * compaction" is counted. All background work is passed to `watch`.
  */
 export async function openStore(
   module: EngineModule,
@@ -98,7 +98,7 @@ function smallLimits(engine: string, random: RandomStream): EngineOptions["setti
   }
 }
 
-/** A full, damaged or closed store may refuse a compaction, which is no bug. */
+/** A full, corrupt or closed store may reject a compaction; that is not a bug. */
 const REFUSALS: ReadonlySet<string> = new Set([
   ...["ENGINE_NO_SPACE", "ENGINE_CORRUPTION", "ENGINE_CLOSED"],
 ]);

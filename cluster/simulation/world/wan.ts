@@ -1,21 +1,23 @@
-// Distances between data centres, one way for each ordered pair.
+// Distances between data centres, expressed as a one-way delay for each ordered pair.
 //
-// The named ones are round trips between regions of Amazon, measured with `ping`: Zhiguang Wang,
-// "Latency Between AWS Global Regions" (2016), means of 60 pings per pair. One way is assumed to be
-// half of a round trip. The spread was below a millisecond, except between Ireland and Singapore,
-// where routes changed: 211 to 248 ms.
+// The named presets use round-trip times between AWS regions, measured with `ping`: Zhiguang Wang,
+// "Latency Between AWS Global Regions" (2016), means of 60 pings per pair. The one-way delay is
+// assumed to be half of the round trip. The spread was below a millisecond, except between Ireland
+// and Singapore, where routes changed: 211 to 248 ms.
 
 import assert from "node:assert";
 import type { RandomStream } from "../../runtime.ts";
 
-/** The delay of a message between data centres, in addition to that within one. */
+/** The delay of a message between data centres, in addition to the delay within a data centre. */
 export interface Distance {
   readonly oneWayMs: number;
-  /** The maximum random addition; half of the messages get less than a quarter of it. */
+  /** The maximum random extra delay; half of the messages get less than a quarter of it. */
   readonly jitterMs: number;
 }
 
-/** The distances by data centre of the sender, then of the receiver. A missing pair has none. */
+/**
+ * Distances by the sender's data centre, then the receiver's. A missing pair has no extra delay.
+ */
 export type Distances = Readonly<Record<string, Readonly<Record<string, Distance>>>>;
 
 /** Round trips between regions 1 and 2, 1 and 3, and 2 and 3. */
@@ -38,9 +40,12 @@ const REGIONS = {
 export type WanName = keyof typeof REGIONS;
 export const WAN_NAMES = Object.keys(REGIONS) as WanName[];
 
-/** @param dcs two or three data centres, which are assigned to the regions in order */
+/**
+ * Returns the distances of a preset for two or three data centres, which are assigned to its
+ * regions in order.
+ */
 export function wanOf(name: WanName, dcs: readonly string[]): Distances {
-  assert(dcs.length === 2 || dcs.length === 3, "a named matrix has three regions");
+  assert(dcs.length === 2 || dcs.length === 3, "a WAN preset requires two or three data centres");
   const { roundTripsMs, jitterMs } = REGIONS[name];
   return distancesOf(dcs, (from, to) => {
     // The indices of the pairs (0, 1), (0, 2) and (1, 2) add up to 1, 2 and 3.
@@ -50,7 +55,7 @@ export function wanOf(name: WanName, dcs: readonly string[]): Distances {
 
 const ONE_WAY_MAX_MS = 120;
 
-/** Draws random distances. The way back may take a quarter longer. */
+/** Draws random distances. The delay in one direction is 25% longer than in the other. */
 export function drawWan(random: RandomStream, dcs: readonly string[]): Distances {
   const jitterMs = random.nextBelow(20);
   const there = dcs.map(() => dcs.map(() => 1 + random.nextBelow(ONE_WAY_MAX_MS)));
@@ -60,7 +65,7 @@ export function drawWan(random: RandomStream, dcs: readonly string[]): Distances
   });
 }
 
-/** The longest round trip, including the maximum jitter. */
+/** Returns the longest round-trip time, including the maximum jitter. */
 export function roundTripMaxMs(distances: Distances): number {
   const longest = (from: string): number[] =>
     Object.entries(distances[from]!).map(([to, there]) => {

@@ -2,12 +2,12 @@
 //
 // Steps of `run`:
 //  1. Every machine starts. The caller has already scheduled clients and faults.
-//  2. Until `chaosMs` there are faults.
-//  3. Then all stopped machines start, random rare paths are disabled, and the world continues for
-//     at most `quietMs`.
+//  2. The chaos phase: faults are injected until `chaosMs`.
+//  3. The quiet phase: all crashed machines restart, buggify sites are disabled, and the world runs
+//     for at most `quietMs` more.
 //
 // Invariants:
-//  I1. The world uses no real timers, files or connections, since they would not be repeatable. A
+//  I1. The world uses no real timers, files or connections, because they are not deterministic. A
 //      run that tries to use one fails.
 
 import type { NodeEvent } from "../../node-parts.ts";
@@ -22,7 +22,7 @@ import { RunBeat } from "./run-watch.ts";
 import { Scheduler } from "./scheduler.ts";
 import { hashBytes, RunTrace } from "./trace.ts";
 
-/** The kinds of events in the trace besides those of machines (1 to 15). */
+/** The kinds of trace events other than machine events, which use 1 to 15. */
 const FAULT_BEGINS = 16;
 const FAULT_ENDS = 17;
 const CLIENT = 18;
@@ -36,9 +36,9 @@ interface WorldParts {
   readonly standBy?: readonly NodeId[];
   /** Whether a fault may begin. Default: always. */
   readonly allows?: (fault: SimulatedFault) => boolean;
-  /** The name of a planted bug. */
+  /** The name of the deliberate bug to enable, if any. */
   readonly planted?: string | undefined;
-  /** Default: all nodes and clients are near. */
+  /** Default: all nodes and clients are in one data centre. */
   readonly distanceOf?: DistanceOf | undefined;
   readonly delayOf?: DelayOf;
   /** The maximum initial offset of clocks. Default: half a second. */
@@ -47,7 +47,7 @@ interface WorldParts {
 
 /** An error that is not explained by a fault. */
 interface ProcessError {
-  /** "somebody" for an unhandled rejection, whose node is unknown. */
+  /** The node that failed, or "unknown node" for an unhandled rejection. */
   readonly node: NodeId;
   readonly atMs: number;
   readonly message: string;
@@ -62,7 +62,7 @@ export class World {
   readonly machines = new Map<NodeId, SimulatedMachine>();
   readonly errors: ProcessError[] = [];
   readonly faults: readonly SimulatedFault[];
-  /** All events reported by nodes, in the order of time. */
+  /** All events reported by nodes, in chronological order. */
   readonly nodeEvents: { readonly node: NodeId; readonly event: NodeEvent }[] = [];
   readonly #allows: WorldParts["allows"];
   readonly #encoder = new TextEncoder();
@@ -113,8 +113,8 @@ export class World {
   }
 
   /**
-   * Runs the world with faults for `chaosMs`, and then for `quietMs`, or until `isDone`. Throws
-   * RunInterrupted when the watch interrupts the run.
+   * Runs the world with faults for `chaosMs`, and then without faults for `quietMs` or until
+   * `isDone`. Throws RunInterrupted if the `RunWatch` interrupts the run.
    */
   async run(chaosMs: number, quietMs: number, isDone?: () => boolean): Promise<void> {
     const beat = new RunBeat();
@@ -136,7 +136,7 @@ export class World {
       await this.scheduler.run(chaosMs * 1000, goesOn);
       await this.scheduler.run((chaosMs + quietMs) * 1000, isOver);
     };
-    const tell = (error: unknown): void => this.#onError("somebody", error);
+    const tell = (error: unknown): void => this.#onError("unknown node", error);
     await whileForbidden(() => tellingRejections(tell, live));
   }
 
@@ -176,7 +176,7 @@ export class World {
   }
 }
 
-/** The error with its stack, if it has one. */
+/** Formats an error, with its stack trace if it has one. */
 export function errorText(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

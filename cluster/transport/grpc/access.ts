@@ -1,24 +1,23 @@
 // Access control at the port of a node: connections, calls, and the roles of their callers.
 //
 // Steps:
-//  1. A connection gets a place at the port (`Port`).
-//  2. Each call passes the guard (`guardOf`). It checks the role of the caller before the request
-//     is read, and ends a request that does not arrive whole in time.
-//  3. All calls share a limit for the memory of partly received messages (`IncomingMessages`).
+//  1. A connection takes one of the port's connection slots (`Port`).
+//  2. Each call passes an interceptor (`guardOf`), which checks the caller's role before the
+//     request is read, and ends a request that does not arrive completely in time.
+//  3. All calls share a memory limit for partly received messages (`IncomingMessages`).
 //
-// A caller has a role: `read`, `write` or `admin`. Each includes those before it. A token or a
-// client certificate grants it. The certificate of a node only proves which node it is. Without
-// certificates, nodes prove with a hash of the whole token file that they belong to the cluster: no
-// client knows all of it, unless it has a single token.
+// A caller has a role: `read`, `write` or `admin`. Each role includes the ones before it, and is
+// granted by a token or a client certificate. A node's certificate only proves which node it is.
+// Without certificates, nodes prove that they belong to the cluster with a hash of the entire token
+// file. No client can compute that hash, unless the file has only one token.
 //
 // Invariants:
-//  I1. At most `connectionsMax` connections are open. A new one then replaces the oldest connection
-//      without a call. If all have called, the new one is closed at once.
-//  I2. A connection without a call within FIRST_CALL_MS is closed, whatever else it has sent.
-//  I3. Clients get only a part of the places. When these are taken, another client is refused, and
-//      its connection counts as one without a call.
-//  I4. A token is compared with all known ones, by their hashes. That takes the same time whatever
-//      was sent.
+//  I1. At most `connectionsMax` connections are open. At the limit, a new connection replaces the
+//      oldest one that has not made a call. If all have made a call, the new one is closed at once.
+//  I2. A connection that makes no call within FIRST_CALL_MS is closed, whatever else it has sent.
+//  I3. Clients may use only a fraction of the slots. When those are taken, a further client is
+//      refused, and its connection counts as one that has not made a call.
+//  I4. A token is compared with all known tokens by hash, in time independent of what was sent.
 
 import assert from "node:assert";
 import { createHash, timingSafeEqual } from "node:crypto";
@@ -49,14 +48,14 @@ import { statusOf } from "./status.ts";
 const FIRST_CALL_MS = 10_000;
 const CLIENTS_SHARE = 7 / 8;
 
-/** The certificate and key of a node or client, and the authority that signs all, as PEM. */
+/** The certificate and key of a node or client, and the CA certificate, all in PEM format. */
 export interface Identity {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
 }
 
-/** What a client of a node shows, which may be another node. */
+/** Creates the TLS credentials that a client, or another node, presents to a node. */
 export function clientCredentials({ ca, cert, key }: Identity): ChannelCredentials {
   return ChannelCredentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert));
 }
@@ -75,10 +74,13 @@ export class Port {
   readonly #server: net.Server;
   readonly #timers: NodeTimers;
   readonly #connectionsMax: number;
-  /** Callbacks that end the wait for the first call of a peer. The oldest connection is first. */
+  /**
+   * The connections that have not made a call yet, oldest first, each with a callback that cancels
+   * its timeout.
+   */
   readonly #silent = new Map<string, () => void>();
   readonly #sockets = new Map<string, net.Socket>();
-  /** Peers that have called as clients. */
+  /** Peers that have made a call as clients. */
   readonly #clients = new Set<string>();
 
   constructor({ identity, timers, connectionsMax, onConnection, onRefused }: PortParts) {
@@ -91,18 +93,21 @@ export class Port {
       server.on("tlsClientError", (error, socket) => onRefused(nameOf(socket), error.message));
       this.#server = server;
     }
-    // With TLS this event also comes before the handshake, with the socket below it.
+    // With TLS, this event fires before the handshake and carries the underlying TCP socket.
     this.#server.on("connection", (socket) => this.#admit(socket));
   }
 
-  /** Resolves with the port. Rejects with ClusterError CLUSTER_SETTINGS when it is not free. */
+  /**
+   * Resolves with the port number. Rejects with ClusterError CLUSTER_SETTINGS if the address cannot
+   * be bound.
+   */
   listen(address: string): Promise<number> {
     const at = address.lastIndexOf(":");
     const host = address.slice(0, at).replace(/^\[|\]$/g, "");
     return new Promise((resolve, reject) => {
       this.#server.once("error", () => {
-        const cure = "see what listens there, or give another address";
-        reject(new ClusterError("CLUSTER_SETTINGS", `${address} cannot be had: ${cure}`));
+        const cure = "check whether another process is using it, or choose another address";
+        reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${address}: ${cure}`));
       });
       this.#server.listen(Number(address.slice(at + 1)), host, () => {
         resolve((this.#server.address() as net.AddressInfo).port);
@@ -114,17 +119,17 @@ export class Port {
     return this.#sockets.has(peer);
   }
 
-  /** Whether the peer has called, and not as a client. */
+  /** Whether the peer has made a call as a node rather than as a client. */
   isNode(peer: string): boolean {
     return this.#sockets.has(peer) && !this.#silent.has(peer) && !this.#clients.has(peer);
   }
 
-  /** Notes that a node has begun a call. gRPC names peers as `nameOf` does. */
+  /** Records that a node has started a call. gRPC names peers the same way as `nameOf`. */
   takeNode(peer: string): void {
     this.#silent.get(peer)?.();
   }
 
-  /** Notes that a client has begun a call. Returns false when there is no place for it (I3). */
+  /** Records that a client has started a call. Returns false if no client slot is free (I3). */
   takeClient(peer: string): boolean {
     if (this.#sockets.has(peer) && !this.#clients.has(peer)) {
       if (this.#clients.size >= Math.ceil(CLIENTS_SHARE * this.#connectionsMax)) return false;
@@ -176,8 +181,9 @@ function nameOf({
 }
 
 /**
- * The bytes of a call that may wait for the node: one message of the default size of gRPC clients.
- * A node that is behind buffers this much of each session that it does not read.
+ * How many bytes of a call may be buffered until the node reads them: one message of the default
+ * maximum size of gRPC clients. An overloaded node buffers this much for each session that it is
+ * not reading.
  */
 const CALL_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Streams of frames are always read (link.ts), so they get the same window at both ends. */
@@ -189,13 +195,13 @@ interface GrpcServerInside {
 }
 
 /**
- * Sets options of the HTTP/2 sessions below a gRPC server. grpc-js offers no way to do so. This
- * file alone therefore uses two private fields of its server: `commonServerOptions`, from which it
- * makes its HTTP/2 servers, and `http2Servers`, which lists them. If an update of grpc-js renames
- * one, an assertion fails when a node starts.
+ * Sets options on the HTTP/2 sessions underneath a gRPC server. grpc-js has no API for this, so
+ * this file (and no other) uses two private fields of its server: `commonServerOptions`, from which
+ * it creates its HTTP/2 servers, and `http2Servers`, which lists them. If an update of grpc-js
+ * renames either field, an assertion fails when a node starts.
  */
 export class Http2Sessions {
-  /** Takes over a connection. */
+  /** Passes an accepted connection to the gRPC server. */
   readonly serve: (socket: Socket) => void;
   /** The HTTP/2 sessions by peer (`nameOf`). */
   readonly #sessions = new Map<string, ServerHttp2Session>();
@@ -203,12 +209,15 @@ export class Http2Sessions {
   /** @param callsMax the maximum number of open calls per connection */
   constructor(server: Server, callsMax: number) {
     const { commonServerOptions, http2Servers } = server as unknown as GrpcServerInside;
-    assert(commonServerOptions && http2Servers, "grpc-js has changed: see access.ts");
+    assert(
+      commonServerOptions && http2Servers,
+      "private fields of the grpc-js server have changed: see access.ts",
+    );
     Object.assign(commonServerOptions, {
       settings: { ...commonServerOptions.settings, initialWindowSize: CALL_WINDOW_BYTES },
-      // A client resets each call that reaches its deadline. While a node is behind, that can
-      // happen to all open calls each second, and with short deadlines to four times as many in a
-      // moment. A client that resets more only makes work, and its connection is closed.
+      // A client resets each call that reaches its deadline. While a node is overloaded, that can
+      // happen to all open calls every second, and with short deadlines to four times as many in a
+      // burst. A client that resets calls faster only causes load, so its connection is closed.
       streamResetRate: callsMax,
       streamResetBurst: 4 * callsMax,
     });
@@ -218,7 +227,7 @@ export class Http2Sessions {
     for (const http2Server of http2Servers.keys()) http2Server.on("session", this.#open);
   }
 
-  /** Gives the session of a peer the window for frames, after it has opened a stream of them. */
+  /** Raises a session's window to FRAMES_WINDOW_BYTES, once its peer has opened a frame stream. */
   widen(peer: string): void {
     const session = this.#sessions.get(peer);
     // The session may end while its first call is being read.
@@ -228,7 +237,7 @@ export class Http2Sessions {
   }
 
   readonly #open = (session: ServerHttp2Session): void => {
-    // Node grants this room again as soon as bytes arrive, so the session as a whole never waits.
+    // Node.js replenishes this window as soon as bytes arrive, so the session itself never blocks.
     session.setLocalWindowSize(FRAMES_WINDOW_BYTES);
     const peer = nameOf(session.socket);
     this.#sessions.set(peer, session);
@@ -241,10 +250,10 @@ export class Http2Sessions {
 const CHANNEL = "http2.server.stream.created";
 /** The HTTP/2 error (RFC 9113, section 7) that gRPC clients see as RESOURCE_EXHAUSTED. */
 const ENHANCE_YOUR_CALM = 0xb;
-/** The head of a gRPC message: a flag for compression, and four bytes of length. */
+/** The header of a gRPC message: a compression flag and a four-byte length. */
 const HEAD_BYTES = 5;
 
-/** The part of a Node stream that is used here. */
+/** The part of a Node.js HTTP/2 stream that is used here. */
 interface Http2Stream {
   readonly session?: { readonly socket: Parameters<typeof nameOf>[0] };
   on(event: "data", take: (chunk: Uint8Array) => void): unknown;
@@ -253,16 +262,16 @@ interface Http2Stream {
 }
 
 /**
- * Step 3: limits the bytes of partly received messages, for all calls to this node together. Each
- * message may be large, and its sender may stop in the middle.
+ * Step 3: limits the total size of partly received messages across all calls to this node. Each
+ * message may be large, and its sender may stall halfway through.
  *
  * Steps:
- *  1. A message begins with its length. If the rest has not arrived yet, so many bytes are reserved
- *     for it. If there is no room for them, the stream is reset at once, and nothing of it is kept.
- *  2. The bytes are released when the message is whole, or its stream has ended.
+ *  1. A message begins with its length. If the rest has not arrived yet, that many bytes are
+ *     reserved. If they exceed the limit, the stream is reset at once and its data is discarded.
+ *  2. The reservation is released when the message is complete, or when its stream ends.
  *
- * gRPC shows messages only when they are whole. So this class listens to the HTTP/2 streams below,
- * which Node announces on a diagnostics channel.
+ * gRPC exposes only complete messages, so this class listens to the underlying HTTP/2 streams,
+ * which Node.js publishes on a diagnostics channel.
  */
 export class IncomingMessages {
   readonly #bytes: HeldBytes;
@@ -317,7 +326,7 @@ export class IncomingMessages {
 export const ROLES = ["read", "write", "admin"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** The certificate of a node has this name where those of clients have their role. */
+/** A node's certificate has this value in the field (OU) where a client's has its role. */
 export const NODE_ROLE = "node";
 
 /** The parts of a call that identify its caller. */
@@ -333,21 +342,26 @@ interface Token {
   readonly role: Role;
 }
 
-/** The proof as a hash of the unchanged token file, the only one that releases up to 0.1.0 know. */
+/**
+ * Metadata key for the hash of the token file as is. Releases up to 0.1.0 support only this proof.
+ */
 const PROOF = "ringbench-proof";
-/** The proof as a hash of the lines without trailing blanks, so that CR LF does not matter. */
+/**
+ * Metadata key for the hash of the token file without trailing whitespace on its lines, so that
+ * CRLF line endings do not matter.
+ */
 const PROOF_OF_LINES = "ringbench-proof-of-lines";
 
 export class Access {
-  /** The proofs that this node shows to others. */
+  /** The proofs of cluster membership that this node sends to other nodes. */
   readonly secrets: Secrets;
   readonly #tokens: readonly Token[] | undefined;
   readonly #hasCertificates: boolean;
 
   /**
-   * @param tokens lines `TOKEN ROLE`. If undefined, certificates decide, and without certificates
-   *   everybody may do everything.
-   * @throws ClusterError CLUSTER_SETTINGS for a malformed line, without the token in its message
+   * @param tokens lines of the form `TOKEN ROLE`. If undefined, roles come from certificates;
+   *        without certificates either, every caller is an admin.
+   * @throws ClusterError CLUSTER_SETTINGS for a malformed line; the message omits the token
    */
   constructor(tokens: string | undefined, hasCertificates: boolean) {
     this.#tokens = tokens === undefined ? undefined : parseTokens(tokens);
@@ -356,33 +370,36 @@ export class Access {
     this.secrets = isProved ? {} : proofsOf(tokens);
   }
 
-  /** Whether a client knows the proof of nodes: it does when the token file has a single token. */
+  /**
+   * Whether a client could compute the nodes' proof, which it can if the file has only one token.
+   */
   get isProofKnownToClients(): boolean {
     if (this.#tokens === undefined || this.#hasCertificates) return false;
     return new Set(this.#tokens.map(({ hash }) => hash.toString("hex"))).size < 2;
   }
 
-  /** Undefined when the caller has this role or a higher one; otherwise the reason to refuse it. */
+  /** Returns why the caller is refused, or undefined if it has the needed role or a higher one. */
   whyNot(caller: Caller, needed: Role): Refusal | undefined {
     const role = this.roleOf(caller);
     if (role === undefined) {
       const details =
         this.#tokens === undefined
-          ? "this certificate is none of a client: make one with `ringbench certs client`"
-          : "no token that is known: set RINGBENCH_TOKEN, or send `authorization: Bearer TOKEN`";
+          ? "the certificate is not a client certificate: create one with `ringbench certs client`"
+          : "missing or unknown token: set RINGBENCH_TOKEN, or send `authorization: Bearer TOKEN`";
       return { code: status.UNAUTHENTICATED, details };
     }
     if (ROLES.indexOf(role) >= ROLES.indexOf(needed)) return undefined;
-    const details = `role ${role} may not do this: it takes ${needed}`;
+    const details = `this call requires role ${needed}, but the caller has role ${role}`;
     return { code: status.PERMISSION_DENIED, details };
   }
 
-  /** Returns why the caller is not the node that it claims to be; undefined when it is. */
+  /** Returns a refusal unless the caller proves that it is the node that it claims to be. */
   whyNotNode(caller: Caller, node: string): Refusal | undefined {
     if (!this.#hasCertificates) return this.#whyNoProof(caller);
     const { CN, OU } = subjectOf(caller);
     if (OU === NODE_ROLE && CN === node) return undefined;
-    const details = `the certificate is not that of node ${node}: make it with \`ringbench certs\``;
+    const details =
+      `the certificate does not belong to node ${node}: ` + "create one with `ringbench certs`";
     return { code: status.UNAUTHENTICATED, details };
   }
 
@@ -393,11 +410,12 @@ export class Access {
       return timingSafeEqual(hashOf(String(given)), hashOf(due));
     });
     if (proofs.length === 0 || isRight.includes(true)) return undefined;
-    const details = "it is no node of this cluster: give all nodes the same file of tokens";
+    const details =
+      "the caller is not a node of this cluster: use the same token file on all nodes";
     return { code: status.UNAUTHENTICATED, details };
   }
 
-  /** Undefined for an unknown caller. */
+  /** Returns the caller's role, or undefined for an unknown caller. */
   roleOf(caller: Caller): Role | undefined {
     if (this.#tokens !== undefined) return this.#roleOfToken(caller.metadata);
     if (!this.#hasCertificates) return "admin";
@@ -436,8 +454,9 @@ function parseTokens(text: string): Token[] {
     if (token.length >= TOKEN_LENGTH_MIN && isRole && more === undefined) {
       return [{ hash: hashOf(token), role: role as Role }];
     }
-    const cure = `write TOKEN ROLE, a token of ${TOKEN_LENGTH_MIN} characters or more`;
-    const message = `line ${i + 1} of the tokens: ${cure}, and ${ROLES.join(", ")}`;
+    const cure = `expected \`TOKEN ROLE\`, with a token of at least ${TOKEN_LENGTH_MIN} characters`;
+    const message =
+      `line ${i + 1} of the token file: ${cure} and one of ` + `the roles ${ROLES.join(", ")}`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   });
 }
@@ -451,28 +470,33 @@ function hashOf(token: string): Buffer {
 /** The metadata key with which a call names its cluster; nodes of other clusters refuse it. */
 export const CLUSTER_KEY = "ringbench-cluster";
 
-/** Returns the refusal of a call for another cluster; undefined for this one, and for any (""). */
+/**
+ * Returns an error message if a call is addressed to another cluster. Returns undefined if it is
+ * addressed to this cluster, or to any cluster ("").
+ */
 export function whyNotHere(cluster: string, asked: string): string | undefined {
   if (asked === "" || asked === cluster) return undefined;
-  const cure = `start ${asked} again, or ask this one as ${cluster}@HOST:PORT`;
-  return `cluster ${cluster} serves here, not ${asked}: ${cure}`;
+  const cure = `restart cluster ${asked}, or connect to this cluster as ${cluster}@HOST:PORT`;
+  return `this address belongs to cluster ${cluster}, not ${asked}: ${cure}`;
 }
 
 const REQUEST_MS = 10_000;
 const TOO_SLOW = {
   code: status.DEADLINE_EXCEEDED,
-  details: `the request did not come whole within ${REQUEST_MS / 1000} s`,
+  details: `the request was not fully received within ${REQUEST_MS / 1000} s`,
 };
 
-/** The answer to a client for which the port has no place (I3). */
+/** The status for a client when all client slots are taken (I3). */
 export const CROWDED = {
   code: status.RESOURCE_EXHAUSTED,
-  details: "too many clients are connected, the rest is for nodes: ask another node, or later",
+  details:
+    "too many clients are connected, and the remaining connections are reserved for nodes: " +
+    "try another node, or retry later",
 };
-/** Calls of this service are checked by their greeting (server.ts). */
+/** Calls to this service are authenticated from their greeting metadata instead (server.ts). */
 const PEER = "/ringbench.v1.Peer/";
 
-/** The role that each method needs. Everybody may call other services. */
+/** The role that each method requires. Other services are open to every caller. */
 const ROLE_OF: Readonly<Record<string, Role>> = {
   "KeyValue/Get": "read",
   "KeyValue/Scan": "read",
@@ -491,13 +515,13 @@ const ROLE_OF: Readonly<Record<string, Role>> = {
 
 interface GuardParts {
   readonly access: Access;
-  /** The name of this cluster. If undefined, the node answers calls for any cluster. */
+  /** The name of this cluster. If undefined, the node accepts calls addressed to any cluster. */
   readonly cluster?: string;
   readonly timers: NodeTimers;
   readonly port: Pick<Port, "takeClient">;
 }
 
-/** Makes the guard of step 2. */
+/** Creates the interceptor of step 2. */
 export function guardOf({ access, cluster, timers, port }: GuardParts): ServerInterceptor {
   const whyElsewhere = (metadata: Metadata) => {
     const [asked = ""] = metadata.get(CLUSTER_KEY);

@@ -27,7 +27,9 @@ export class AdminClient {
   readonly #wallMs: () => number;
   readonly #metadata = new Metadata();
 
-  /** @param place `HOST:PORT`, or `CLUSTER@HOST:PORT`, which nodes of other clusters refuse */
+  /**
+   * @param target `HOST:PORT`, or `CLUSTER@HOST:PORT` to have nodes of other clusters refuse calls
+   */
   constructor(
     place: string,
     wallMs: () => number,
@@ -68,7 +70,9 @@ export class AdminClient {
     this.#client.close();
   }
 
-  /** Rejects with the ClusterError of the node, or CLUSTER_UNAVAILABLE when none answers. */
+  /**
+   * Rejects with the node's ClusterError, or with CLUSTER_UNAVAILABLE if the node does not respond.
+   */
   #ask<Response>(name: string, request: object): Promise<Response> {
     const method = SERVICE[name] as MethodDefinition<object, Response>;
     const { path, requestSerialize, responseDeserialize } = method;

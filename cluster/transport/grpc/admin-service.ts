@@ -13,16 +13,16 @@ export interface AdminParts {
   readonly nodeId: NodeId;
   readonly cluster: string;
   readonly addresses: () => readonly NodeAddress[];
-  /** Returns whether there is a connection with another node now. */
+  /** Returns whether this node is currently connected to the given node. */
   readonly reaches: (node: NodeId) => boolean;
-  /** Why engines of keyspaces could not do their last compactions. */
+  /** Returns the errors with which the keyspaces' engines failed their latest compactions. */
   readonly compactionFailures: () => readonly string[];
   readonly snapshot: (name: string) => Promise<void>;
-  /** Begins an orderly stop of the process, and returns before it has ended. */
+  /** Starts a graceful shutdown of the process, and returns without waiting for it. */
   readonly drain: () => void;
 }
 
-/** The messages of ringbench.proto. */
+/** A joining node. This and the following types mirror the messages of ringbench.proto. */
 export interface NewcomerProto {
   readonly id: string;
   readonly dataCentre: string;
@@ -35,6 +35,7 @@ export interface ChangeProto {
   readonly leave: readonly string[];
   readonly replace: Readonly<Record<string, NewcomerProto>>;
   readonly weights: Readonly<Record<string, number>>;
+  /** Nodes that are permanently down, and that the change does not wait for. */
   readonly gone: readonly string[];
   readonly force: boolean;
   readonly dryRun: boolean;
@@ -60,11 +61,14 @@ export interface StatusResponse {
     readonly capacity: number;
     readonly isUp: boolean;
   }[];
+  /** The nodes that the current ring change is waiting for, each with the reason. */
   readonly waitsFor: readonly string[];
   readonly openRequests: number;
   readonly pendingHints: number;
   readonly storedBytes: number;
+  /** The keyspaces whose data this node is still missing. */
   readonly lacking: readonly string[];
+  /** The nodes of the ring to which this node has no connection. */
   readonly unreached: readonly string[];
   readonly compactionFailures: readonly string[];
 }

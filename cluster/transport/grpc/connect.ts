@@ -1,4 +1,5 @@
-// Connects a client to a cluster of processes. It needs one address, and learns the others.
+// Connects a client to a cluster of processes. One node's address is enough: the client discovers
+// the other nodes from it.
 
 import { type ChannelCredentials, credentials as grpcCredentials } from "@grpc/grpc-js";
 import type { ClientOptions, ClientRuntime } from "../../client/options.ts";
@@ -13,8 +14,8 @@ import { GrpcNetwork, type GrpcNetworkParts, splitAddress } from "./network.ts";
 export interface ConnectOptions
   extends Pick<ClientOptions, "dc" | "route" | "timeoutMs" | "attemptTimeoutMs" | "attemptsMax"> {
   /**
-   * One or more `HOST:PORT`, of which the first that answers is used. With `CLUSTER@HOST:PORT`,
-   * nodes of other clusters refuse.
+   * One or more `HOST:PORT` addresses; the first that responds is used. With `CLUSTER@HOST:PORT`,
+   * nodes of other clusters refuse the connection.
    */
   readonly addresses: readonly string[];
   readonly credentials?: ChannelCredentials;
@@ -32,8 +33,8 @@ export interface Connection {
 }
 
 /**
- * Rejects with ClusterError: CLUSTER_REFUSED when a node refuses this client, CLUSTER_UNAVAILABLE
- * when none answers, CLUSTER_SETTINGS.
+ * Rejects with ClusterError: CLUSTER_REFUSED if a node refuses this client, CLUSTER_UNAVAILABLE if
+ * no node responds, or CLUSTER_SETTINGS for invalid options.
  */
 export async function connect(
   runtime: Omit<ClientRuntime, "network"> & { readonly turns: Turns },
@@ -48,7 +49,7 @@ export async function connect(
   } = options;
   const { nodeId, clock, turns } = runtime;
   const welcomed = Promise.withResolvers<string>();
-  // The client accepts any cluster until a node has answered.
+  // The client accepts any cluster until a node has responded.
   const self = { cluster: "", node: nodeId, address: "", sinceMs: Math.floor(clock.wallMs()) };
   const network = new GrpcNetwork({
     ...runtime,
@@ -66,7 +67,7 @@ export async function connect(
     });
     const { ownership, keyspaces, isReadOnly }: Welcome = decodeWelcome(await welcomed.promise);
     const { cluster, ring } = ownership;
-    // From now on it accepts only this one, since another may serve at the same addresses later.
+    // From now on accept only this cluster, because another may later run at the same addresses.
     self.cluster = cluster;
     const client = new ClusterClient(
       { ...runtime, network },
@@ -102,7 +103,9 @@ async function meetAny(
   throw new ClusterError(code, reasons.map(({ message }) => message).join("; "));
 }
 
-/** The first message of a node to a client: all that it needs to choose coordinators by itself. */
+/**
+ * A node's first message to a client: everything the client needs to choose coordinators itself.
+ */
 interface Welcome {
   readonly ownership: Ownership;
   readonly keyspaces: readonly Keyspace[];
@@ -125,6 +128,6 @@ function decodeWelcome(text: string): Welcome {
     };
   } catch (error) {
     const why = (error as Error).message;
-    throw new ClusterError("CLUSTER_MESSAGE", `the node's welcome cannot be read: ${why}`);
+    throw new ClusterError("CLUSTER_MESSAGE", `cannot decode the node's welcome message: ${why}`);
   }
 }

@@ -12,8 +12,9 @@ const PROTO_FILE = path.join(import.meta.dirname, "ringbench.proto");
 const OPTIONS: Options = { enums: String, defaults: true, oneofs: true };
 
 /**
- * 64-bit integers are decoded as numbers, since none of ours comes near 2^53. Only the id of an
- * operation is chosen by the client: above 2^53 - 1 it is a string of decimal digits.
+ * 64-bit integers are decoded as numbers, because the values that nodes generate stay far below
+ * 2^53. The exception is the operation id, which the client chooses: above 2^53 - 1 it is decoded
+ * as a string of decimal digits.
  */
 export const PROTO = loadSync(PROTO_FILE, { ...OPTIONS, longs: Number });
 
@@ -28,8 +29,9 @@ type BatchMethod = MethodDefinition<BatchRequest, BatchResponse>;
 let exact: ServiceDefinition | undefined;
 
 /**
- * Returns the method with exact 64-bit integers. It is created on demand: reading the file again
- * takes a tenth of the start of a process, and most processes never see a batch from outside.
+ * Returns the method definition with exact 64-bit integers. It is loaded on demand: parsing the
+ * file again takes a tenth of a process's startup time, and most processes never receive a batch
+ * from a third-party client.
  */
 function exactMethod(name: string): BatchMethod {
   exact ??= loadSync(PROTO_FILE, OPTIONS)["ringbench.v1.KeyValue"] as ServiceDefinition;
@@ -66,11 +68,11 @@ export interface NodeAddress {
   readonly id: NodeId;
   /** `host:port`. */
   readonly address: string;
-  /** The start of the process, in ms since 1970; the address of the latest start is valid. */
+  /** When the process started, in ms since 1970. The address with the latest start time wins. */
   readonly sinceMs: number;
 }
 
-/** The fields of a frame besides datagrams and credit. */
+/** The fields of a frame other than datagrams and credit. */
 export interface FrameFields {
   readonly addresses: readonly NodeAddress[];
   readonly welcome: string;
@@ -85,7 +87,7 @@ export function decodeFields(frame: Uint8Array): FrameFields {
   try {
     return whole.responseDeserialize(frame as Buffer);
   } catch (error) {
-    throw messageError(0, `a frame that protobuf cannot read: ${(error as Error).message}`);
+    throw messageError(0, `a frame that protobuf cannot decode: ${(error as Error).message}`);
   }
 }
 
@@ -140,7 +142,7 @@ export interface GetResponse {
 export interface PutRequest extends Asked {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** Empty for none. */
+  /** Empty if the write has no context. */
   readonly context: Buffer;
 }
 

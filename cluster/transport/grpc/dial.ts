@@ -1,4 +1,4 @@
-// Opens streams of frames.
+// Opens the gRPC streams that carry frames to other nodes.
 
 import {
   type ChannelCredentials,
@@ -15,13 +15,15 @@ export interface Dialled {
   readonly close: () => void;
 }
 
-/** Frames are smaller, but a datagram with all siblings of a key may be this large. */
+/**
+ * Frames are normally much smaller, but a datagram with all siblings of a key may be this large.
+ */
 const MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * The certificates of all nodes have this name, and those of clients do not. Nodes are reached by
- * addresses that no certificate lists, so this name is verified instead; the subject names the
- * node.
+ * Every node's certificate has this host name, and no client's does. Certificates do not list the
+ * addresses at which nodes are reached, so TLS verifies this name instead. The certificate's
+ * subject identifies the individual node.
  */
 export const NODE_HOST = "node.ringbench";
 
@@ -30,31 +32,34 @@ export const CHANNEL_OPTIONS = {
   "grpc.ssl_target_name_override": NODE_HOST,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
   "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
-  // A peer that vanishes without closing its connection is noticed within these times.
+  // A peer that disappears without closing its connection is detected within these times.
   "grpc.keepalive_time_ms": 5000,
   "grpc.keepalive_timeout_ms": 3000,
-  // With this window one stream fills a link of 100 ms and 1 Gbit/s.
+  // With this window, one stream saturates a 1 Gbit/s link with a latency of 100 ms.
   "grpc-node.flow_control_window": 16 * 1024 * 1024,
   "grpc.enable_channelz": 0,
-  // By default grpc-js uses the proxy of `http_proxy` and similar variables. Nodes are mostly in
-  // one network, which such a proxy does not reach.
+  // By default grpc-js uses the proxy in `http_proxy` and similar variables. Nodes usually share a
+  // private network, which such a proxy cannot reach.
   get "grpc.enable_http_proxy"() {
     return process.env.RINGBENCH_USE_PROXY === "1" ? 1 : 0;
   },
 } as const;
 
-/** Metadata that identify the caller where there are no certificates. */
+/** Metadata that identifies the caller when certificates are not used. */
 export type Secrets = Readonly<Record<string, string>>;
 
-/** Throws ClusterError CLUSTER_SETTINGS, without the token, if metadata cannot carry it. */
+/**
+ * Returns the metadata that carries a token.
+ * @throws ClusterError CLUSTER_SETTINGS if gRPC cannot send the token; the message omits the token
+ */
 export function secretsOf(token: string | undefined): Secrets {
   if (token === undefined) return {};
-  // A token from a file or a variable may end in a blank or a line break.
+  // A token from a file or an environment variable may end in a space or a line break.
   const bare = token.trim();
   if (/^[!-~]*$/.test(bare)) return { authorization: `Bearer ${bare}` };
-  const what = "the token has other characters than the visible ones of ASCII";
-  const cure = "make another, and put it in the file of tokens too";
-  throw new ClusterError("CLUSTER_SETTINGS", `${what}, which no request can carry: ${cure}`);
+  const what = "the token contains characters other than visible ASCII";
+  const cure = "generate a new token, and add it to the token file";
+  throw new ClusterError("CLUSTER_SETTINGS", `${what}, which cannot be sent in a request: ${cure}`);
 }
 
 export function dialWith(credentials: ChannelCredentials, secrets: Secrets = {}) {

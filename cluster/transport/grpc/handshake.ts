@@ -1,9 +1,9 @@
-// Opens and accepts streams. Both ends greet each other, and refuse other clusters and protocol
-// versions.
+// Opens and accepts streams. Both ends exchange greetings, and refuse a peer of another cluster or
+// protocol version.
 //
 // Steps to open a stream:
-//  1. Dial, with the own greeting as metadata.
-//  2. The other end answers with its greeting, or refuses with a status and the reason.
+//  1. This end dials, and sends its greeting as metadata.
+//  2. The other end replies with its greeting, or refuses with a status and the reason.
 //  3. The stream is then a link, until either end closes it or it breaks.
 
 import { Metadata, type ServerDuplexStream, status } from "@grpc/grpc-js";
@@ -20,10 +20,10 @@ import { whyUnreached } from "./status.ts";
 
 const CONNECT_MS = 3000;
 
-/** With these statuses the other end does not refuse this one, but cannot serve now. */
+/** These statuses mean that the other end is temporarily unavailable, not that it refused. */
 const TEMPORARY: ReadonlySet<number> = new Set([status.UNAVAILABLE, status.CANCELLED]);
 
-const NOT_FOR_CLIENTS = "a client with this role may not send this";
+const NOT_FOR_CLIENTS = "the client's role does not permit this message";
 
 export interface HandshakeParts extends LinkEvents {
   readonly self: Greeting;
@@ -45,9 +45,9 @@ export class Handshake {
   }
 
   /**
-   * Rejects with ClusterError CLUSTER_REFUSED when one end refuses the other, and
-   * CLUSTER_UNAVAILABLE when nobody answers.
-   * @param wanted the expected node; undefined for any
+   * Rejects with ClusterError CLUSTER_REFUSED if either end refuses the other, and with
+   * CLUSTER_UNAVAILABLE if the address does not respond.
+   * @param wanted the expected node; undefined to accept any node
    */
   open(address: string, wanted: NodeId | undefined): Promise<Link> {
     const { self, dial, timers, onOpen, onLost, onRefused } = this.#parts;
@@ -60,7 +60,10 @@ export class Handshake {
       stream.cancel();
     };
     const stopWaiting = timers.after(CONNECT_MS, () => {
-      fail("CLUSTER_UNAVAILABLE", `no answer within ${CONNECT_MS} ms: see that a node runs there`);
+      fail(
+        "CLUSTER_UNAVAILABLE",
+        `no response within ${CONNECT_MS} ms: check that a node is running at this address`,
+      );
     });
     stream.on("metadata", (metadata: Metadata) => {
       stopWaiting();
@@ -69,10 +72,16 @@ export class Handshake {
       // The certificate of a node is valid for that node alone.
       const subject = stream.getAuthContext()?.sslPeerCertificate?.subject;
       if (subject !== undefined && subject.CN !== greeting.node) {
-        return fail("CLUSTER_REFUSED", `its certificate is that of ${subject.CN}`);
+        return fail(
+          "CLUSTER_REFUSED",
+          `the peer's certificate belongs to another node, ${subject.CN}`,
+        );
       }
       if (wanted !== undefined && greeting.node !== wanted) {
-        return fail("CLUSTER_REFUSED", `${greeting.node} is there, not ${wanted}`);
+        return fail(
+          "CLUSTER_REFUSED",
+          `expected node ${wanted} at this address, found ${greeting.node}`,
+        );
       }
       link = new Link(
         stream,
@@ -84,7 +93,7 @@ export class Handshake {
     });
     stream.on("data", (frame: Buffer) => link?.receive(frame));
     stream.on("end", () => link?.end());
-    // The status also follows a regular end, when the promise is already settled.
+    // A status also follows a normal end of the stream, when the promise is already settled.
     stream.on("status", ({ code, details }: { code: status; details: string }) => {
       stopWaiting();
       if (link !== undefined) onLost(link);
@@ -98,8 +107,8 @@ export class Handshake {
   }
 
   /**
-   * Accepts a stream that another process opened. A client gets a name that no node can have, and
-   * may send only what its role allows.
+   * Accepts a stream that another process opened. A client is given a name that no node can have,
+   * and may send only the messages that its role allows.
    */
   accept(stream: ServerDuplexStream<Buffer, Buffer>, isReadOnly: boolean): void {
     const { self, onOpen, onLost, onRefused } = this.#parts;
@@ -148,30 +157,37 @@ export function metadataOf(greeting: Greeting): Metadata {
   return metadata;
 }
 
-/** Returns the greeting, or what is wrong with it. */
+/** Returns the greeting, or an error message if it is invalid. */
 export function readGreeting(metadata: Metadata): Greeting | string {
   const text = (name: string): string => String(metadata.get(`ringbench-${name}`)[0] ?? "");
   const protocol = text("protocol");
   if (protocol !== String(PROTOCOL)) {
     const theirs = protocol === "" ? "none" : protocol;
-    return `it speaks protocol ${theirs}, not ${PROTOCOL}: run the same version everywhere`;
+    return (
+      `the peer's protocol version is ${theirs}, expected ${PROTOCOL}: run the same version of ` +
+      "ringbench everywhere"
+    );
   }
   const node = text("node");
   const sinceMs = Number(text("since"));
-  if (!NODE_NAME.test(node) || !Number.isSafeInteger(sinceMs)) return "it does not say who it is";
+  if (!NODE_NAME.test(node) || !Number.isSafeInteger(sinceMs))
+    return "the peer's greeting has no valid node name or start time";
   return { cluster: text("cluster"), node, address: text("address"), sinceMs };
 }
 
-/** Returns why two processes cannot talk; undefined when they can. */
+/** Returns why two processes must not connect to each other, or undefined if they may. */
 function whyStrangers(own: Greeting, other: Greeting): string | undefined {
   if (other.address === "") {
     const why = whyNotHere(own.cluster, other.cluster);
     if (why !== undefined) return why;
   } else if (own.cluster !== other.cluster && other.cluster !== "") {
-    return `${other.node} is of cluster ${other.cluster}, ${own.node} of ${own.cluster}`;
+    return (
+      `${other.node} belongs to cluster ${other.cluster}, but ` +
+      `${own.node} belongs to cluster ${own.cluster}`
+    );
   }
   if (own.node === other.node) {
-    return `${own.node} is the name of both: give each node a name of its own`;
+    return `both ends are named ${own.node}: use a unique name for each node`;
   }
   return undefined;
 }
@@ -180,8 +196,8 @@ const READS: ReadonlySet<number | undefined> = new Set([Kind.get, Kind.getMany, 
 const WRITES: ReadonlySet<number | undefined> = new Set([Kind.put, Kind.compareAndSet]);
 
 /**
- * Whether a client may send this datagram: requests that its role allows, and the question for the
- * ring. All other messages are for nodes, and could change their data or the membership.
+ * Whether a client may send this datagram: the requests that its role allows, and a request for the
+ * ring. All other messages are reserved for nodes, because they could change data or membership.
  */
 function mayClientSend(datagram: Uint8Array, isReadOnly: boolean): boolean {
   const [kind] = datagram;

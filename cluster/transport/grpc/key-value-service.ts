@@ -1,17 +1,17 @@
-// The service `KeyValue` takes requests of clients in any language, and hands them to the
-// coordinator of its node.
+// The gRPC service `KeyValue` accepts requests from clients in any language, and passes them to its
+// node's coordinator.
 //
 // Steps of a request:
-//  1. The service makes it the message that our own client would send (wire/message.ts), but does
-//     not encode it.
-//  2. The coordinator takes or refuses the message, and answers it, as for all clients
+//  1. The service converts it to the message that ringbench's own client would send
+//     (wire/message.ts), but does not encode it.
+//  2. The coordinator accepts or rejects the message and responds, as for any other client
 //     (replication/coordinator.ts).
-//  3. If the ring has changed meanwhile, or the node had no room, the service tries again, since
-//     these clients know neither the ring nor our limits. All tries of a write carry the same id,
-//     so that it takes effect once.
+//  3. If the ring has changed meanwhile, or the node was overloaded, the service retries, because
+//     these clients have no view of the ring or of the node's limits. All attempts of a write carry
+//     the same id, so that it takes effect only once.
 //
 // Invariants:
-//  I1. The answer `not-done` is given only when no try can have taken effect.
+//  I1. A failure is reported as `not-done` only if no attempt can have taken effect.
 
 import type { Metadata, ServerDuplexStream, ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
 import { KEY_BYTES_MAX } from "../../../engines/engine.ts";
@@ -52,23 +52,23 @@ import type {
 import { CHANNEL_OPTIONS } from "./dial.ts";
 import { shorten, statusOf } from "./status.ts";
 
-/** How many operations of a session run at a time. More of them wait in the stream. */
+/** How many operations of a session run concurrently. Further operations wait in the stream. */
 const SESSION_OPERATIONS_MAX = 4096;
 /** How long a request without a deadline may take, in ms. */
 const TIMEOUT_MS = 5000;
 const PAGE_KEYS = 100;
 const TRIES_MAX = 4;
-/** The pause before the second try, in ms; each later one is twice as long. */
+/** The backoff before the second attempt, in ms; it doubles for each later attempt. */
 const BACKOFF_MS = 20;
 const TRIED_AGAIN: ReadonlySet<ClusterErrorCode> = new Set(["CLUSTER_EPOCH", "CLUSTER_OVERLOADED"]);
 const TOO_LATE = new ClusterError(
   "CLUSTER_TIMEOUT",
-  "the page was not read in time: ask for fewer keys, or give it more time",
+  "the scan timed out: request fewer keys, or use a longer deadline",
 );
 const CLIENT_BOUND = Number.MAX_SAFE_INTEGER;
 /**
- * The context of a read that found nothing. Protobuf cannot tell empty bytes from an absent field,
- * and a delete without a context would remove values that were written after that read.
+ * The context of a read that found nothing. Protobuf cannot distinguish empty bytes from an absent
+ * field, and a delete without a context would remove values that were written after that read.
  */
 const NOTHING_SEEN = encodeContext({ entries: [], timeMs: 0, timeCounter: 0 }).slice();
 
@@ -80,14 +80,14 @@ interface KeyValueParts {
 }
 
 export class KeyValueService {
-  /** The node that gets the requests; undefined until it serves. */
+  /** The node that handles the requests; undefined until it has started. */
   node: Pick<ClusterNode, "ask"> | undefined;
   readonly #parts: KeyValueParts;
-  /** The client number of this service, since replicas see all its callers as one client. */
+  /** The client id of this service. Replicas see all of its callers as one client. */
   readonly #client: number;
   #lastWrite = 0;
   #open = 0;
-  /** The numbers of writes that have not ended, in ascending order. */
+  /** The sequence numbers of the writes in flight, in ascending order. */
   readonly #openWrites = new Set<number>();
 
   constructor(parts: KeyValueParts) {
@@ -95,7 +95,7 @@ export class KeyValueService {
     this.#client = 1 + parts.runtime.random.nextBelow(CLIENT_BOUND);
   }
 
-  /** The methods of the service, for gRPC. */
+  /** Returns the gRPC handlers of the service's methods. */
   handlers() {
     return {
       get: this.#unary((request: GetRequest, timeoutMs) => this.#get(request, timeoutMs)),
@@ -110,7 +110,7 @@ export class KeyValueService {
       }),
       batch: this.#unary(async ({ operations }: BatchRequest, timeoutMs, metadata) => {
         const size = answerSizeOf(metadata);
-        const results = await Promise.all(operations.map((each) => this.#run(each, timeoutMs)));
+        const results = await Promise.all(operations.map((op) => this.#run(op, timeoutMs)));
         return { results: fitResults(results, size) };
       }),
       session: (stream: ServerDuplexStream<BatchRequest, BatchResponse>) => this.#session(stream),
@@ -128,15 +128,18 @@ export class KeyValueService {
     };
   }
 
-  /** How much time a call has left, in ms. */
+  /** Returns the time until a call's deadline, in ms. */
   #timeLeft(deadline: Date | number): number {
     const atMs = Number(deadline);
     if (atMs === Number.POSITIVE_INFINITY) return TIMEOUT_MS;
-    // Some clients express "no deadline" by one that is far away.
+    // Some clients express "no deadline" as a deadline in the far future.
     return Math.min(TIMEOUT_MS_MAX, Math.max(1, atMs - this.#parts.runtime.clock.wallMs()));
   }
 
-  /** Sends answers as they are ready: those of one turn in as few messages as possible. */
+  /**
+   * Sends results as they become ready. Results that are ready in the same tick are combined into
+   * as few messages as possible.
+   */
   #session(stream: ServerDuplexStream<BatchRequest, BatchResponse>): void {
     let answerSize: AnswerSize;
     try {
@@ -150,7 +153,7 @@ export class KeyValueService {
     let results: OperationResultProto[] = [];
     let bytes = 0;
     let hasEnded = false;
-    // The session is not read while its client does not read the answers.
+    // Backpressure: the session is not read while its client is not reading the results.
     let isFull = false;
     const send = (): void => {
       if (results.length > 0 && !stream.write({ results })) isFull = true;
@@ -207,7 +210,10 @@ export class KeyValueService {
         const compareAndSet = await this.#compareAndSet(operation.compareAndSet, timeoutMs);
         return { id, compareAndSet };
       }
-      throw new ClusterError("CLUSTER_MESSAGE", `operation ${id} asks for nothing: fill it in`);
+      throw new ClusterError(
+        "CLUSTER_MESSAGE",
+        `operation ${id} is empty: set one of get, put, delete or compare_and_set`,
+      );
     } catch (error) {
       if (!(error instanceof ClusterError)) {
         const message = shorten(String(error));
@@ -235,7 +241,10 @@ export class KeyValueService {
     return this.#change(request, plain(value), timeoutMs);
   }
 
-  /** Where siblings are kept, a delete without a context would succeed and remove nothing. */
+  /**
+   * In a keyspace that keeps siblings, a delete without a context would succeed but remove nothing,
+   * so the key is read first to obtain a context.
+   */
   async #delete(request: DeleteRequest, timeoutMs: number): Promise<WriteResponse> {
     if (request.context.length > 0 || !this.#keepsSiblings(request.keyspace)) {
       return this.#change(request, undefined, timeoutMs);
@@ -305,12 +314,12 @@ export class KeyValueService {
     return { entries, next, answeredBy: protoOf(answeredBy) };
   }
 
-  /** The fields that all messages have. Epoch 0 means that the caller does not know the ring. */
+  /** Returns the fields common to all messages. Epoch 0 means that the sender has no ring. */
   #asked(keyspace: string, timeoutMs: number) {
     return { attempt: 0, epoch: 0, keyspace: this.#keyspace(keyspace), timeoutMs };
   }
 
-  /** Gives the write an id, which stays open until the write has ended. */
+  /** Sends a write under a new id, which counts as in flight until the write ends. */
   async #write(
     messageOf: (id: RequestId, order: TryOrder) => ClientMessage,
   ): Promise<AnswerMessage> {
@@ -318,7 +327,7 @@ export class KeyValueService {
     this.#openWrites.add(number);
     const [openFrom = number] = this.#openWrites;
     try {
-      // There is no second try unless the first one is refused.
+      // No second attempt is sent unless the first is rejected, so the first runs alone.
       const order = { openFrom, aloneMs: TIMEOUT_MS_MAX };
       return await this.#ask(messageOf({ client: this.#client, number }, order));
     } finally {
@@ -326,10 +335,10 @@ export class KeyValueService {
     }
   }
 
-  /** Steps 2 and 3. Rejects with ClusterError. */
+  /** Performs steps 2 and 3 (see the top of this file). Rejects with ClusterError. */
   async #ask<Answer extends ClientAnswer>(message: ClientMessage): Promise<Answer> {
     if (this.#open === this.#parts.requestsMax) {
-      const text = `${this.#open} requests are open: ask another node, or again later`;
+      const text = `${this.#open} requests are already in flight: try another node, or retry later`;
       throw new ClusterError("CLUSTER_OVERLOADED", text);
     }
     this.#open++;
@@ -363,10 +372,14 @@ export class KeyValueService {
   #tryOnce(message: ClientMessage): Promise<ClientAnswer> {
     const { node } = this;
     if (node === undefined) {
-      throw new ClusterError("CLUSTER_CLOSED", "the node is starting: ask another one until then");
+      throw new ClusterError(
+        "CLUSTER_CLOSED",
+        "the node is starting: use another node until it is ready",
+      );
     }
     return new Promise((resolve, reject) => {
-      // A scan of this node's own store has no deadline; all other requests end by theirs.
+      // A scan of this node's own store has no deadline, so it needs a timer here. The coordinator
+      // enforces the deadlines of all other requests.
       const stopWaiting =
         message.kind === Kind.scan
           ? this.#parts.runtime.timers.after(message.timeoutMs, () => reject(TOO_LATE))
@@ -380,7 +393,9 @@ export class KeyValueService {
 
   #keepsSiblings(given: string): boolean {
     const name = this.#keyspace(given);
-    for (const each of this.#parts.keyspaces) if (each.name === name) return keepsSiblings(each);
+    for (const keyspace of this.#parts.keyspaces) {
+      if (keyspace.name === name) return keepsSiblings(keyspace);
+    }
     return false;
   }
 
@@ -388,14 +403,16 @@ export class KeyValueService {
     const { keyspaces } = this.#parts;
     if (name !== "") return name;
     if (keyspaces.length === 1) return keyspaces[0]!.name;
-    const message = `which keyspace: ${keyspaces.map((each) => each.name).join(", ")}`;
+    const message =
+      "the request must name a keyspace, one of: " +
+      `${keyspaces.map((keyspace) => keyspace.name).join(", ")}`;
     throw new ClusterError("CLUSTER_KEYSPACE", message);
   }
 }
 
 /**
- * Returns the same bytes as a plain array. Hot code has only ever seen plain arrays, and `slice` of
- * a Buffer does not copy.
+ * Returns a plain Uint8Array view of the same bytes. Hot code is optimised for plain arrays only,
+ * and `slice` of a Buffer does not copy.
  */
 function plain(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
@@ -419,28 +436,28 @@ function protoOf({ primaries, fallbacks, dcs }: AnsweredBy): AnsweredByProto {
 const SIZE_KEY = "ringbench-message-bytes-max";
 const DEFAULT_BYTES_MAX = 4 * 1024 * 1024;
 const SENT_BYTES_MAX = CHANNEL_OPTIONS["grpc.max_send_message_length"];
-/** A field's tag, and its length as a varint. */
+/** An upper bound for a field's tag plus its length as a varint. */
 const FIELD_BYTES = 6;
-/** The size of an operation's id, and of the messages around an answer. */
+/** An upper bound for an operation's id plus the nested messages that wrap its result. */
 const RESULT_BYTES = 11 + 4 * FIELD_BYTES;
-/** An upper bound for the answer to a failed operation. */
+/** An upper bound for the result of a failed operation. */
 const FAILURE_BYTES = 512;
 
 /**
- * The size of answers that a foreign client accepts. By default gRPC clients accept messages of 4
- * MiB, and a larger one ends the call: a whole session, or the answers of a whole batch. So pages
- * and sessions are divided. A larger value or batch is sent all the same, since the client may have
- * raised its limit. If it has named a limit, a read that does not fit fails alone. Sizes are
- * estimated slightly above those of protobuf.
+ * The response size that a third-party client accepts. By default gRPC clients accept messages of
+ * up to 4 MiB, and a larger one fails the call: an entire session, or all results of a batch. So
+ * scan pages and session responses are split. A larger value or batch is sent anyway, because the
+ * client may have raised its limit. If the client has declared its limit, only the read that does
+ * not fit fails. Size estimates are slightly above the real protobuf sizes.
  */
 interface AnswerSize {
   /** The maximum size of one message, in bytes. */
   readonly bytesMax: number;
-  /** Whether the caller has named the limit, so that it would not accept a larger message. */
+  /** Whether the caller declared the limit, so that a larger message is certain to be rejected. */
   readonly isTold: boolean;
 }
 
-/** Returns the limit of the caller. @throws ClusterError CLUSTER_SETTINGS */
+/** Returns the caller's size limit. @throws ClusterError CLUSTER_SETTINGS */
 function answerSizeOf(metadata: Metadata): AnswerSize {
   const [given] = metadata.get(SIZE_KEY);
   if (given === undefined) return { bytesMax: DEFAULT_BYTES_MAX, isTold: false };
@@ -448,11 +465,17 @@ function answerSizeOf(metadata: Metadata): AnswerSize {
   if (/^\d+$/.test(String(given))) {
     return { bytesMax: Math.min(Number(given), SENT_BYTES_MAX), isTold: true };
   }
-  const cure = "give the bytes of a message that the client takes, or -1";
-  throw new ClusterError("CLUSTER_SETTINGS", `the metadata ${SIZE_KEY} is ${given}: ${cure}`);
+  const cure =
+    "use the size in bytes of the largest message that the client accepts, or -1 for any size";
+  throw new ClusterError(
+    "CLUSTER_SETTINGS",
+    `invalid value "${given}" for metadata ${SIZE_KEY}: ${cure}`,
+  );
 }
 
-/** Cuts the page to the limit, but keeps at least one key. The next page begins after the cut. */
+/**
+ * Truncates the page to the limit, but keeps at least one key. The next page begins after the cut.
+ */
 function fitPage(page: ScanResponse, bytesMax: number): ScanResponse {
   const { entries } = page;
   let bytes = namesBytes(page) + KEY_BYTES_MAX + FIELD_BYTES;
@@ -466,8 +489,8 @@ function fitPage(page: ScanResponse, bytesMax: number): ScanResponse {
 }
 
 /**
- * Returns the results in order. A read that exceeds the limit named by the caller is answered as
- * failed; a write never is.
+ * Returns the results in order. The result of a read that exceeds the caller's declared limit is
+ * replaced by a failure; the result of a write never is.
  */
 function fitResults(
   results: readonly OperationResultProto[],
@@ -499,10 +522,12 @@ function isLarge(result: OperationResultProto): boolean {
 }
 
 function tooLarge(result: OperationResultProto, bytesMax: number): OperationResultProto {
-  const what = `its answer has ${resultBytes(result)} bytes, and one message up to ${bytesMax}`;
+  const what =
+    `the result has ${resultBytes(result)} bytes, and does not fit in ` +
+    `a response of at most ${bytesMax} bytes`;
   const cure =
-    "ask for fewer keys at once, or raise the client's option grpc.max_receive_message_length, " +
-    `and say it in the metadata ${SIZE_KEY}`;
+    "request fewer keys at once, or raise the client's option " +
+    `grpc.max_receive_message_length and declare the new limit in the metadata ${SIZE_KEY}`;
   const failure = { code: "CLUSTER_LIMIT", message: `${what}: ${cure}`, mayBeDone: false };
   return { id: result.id, failure };
 }

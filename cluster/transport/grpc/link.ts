@@ -1,12 +1,12 @@
-// A link is one stream between this process and another, in both directions, with flow control.
+// A link is one bidirectional stream between this process and another, with flow control.
 //
 // Invariants:
-//  I1. Datagrams are sent in order, many in one frame.
-//  I2. At most WINDOW_BYTES and one datagram are sent that the other end has not handled. This
-//      bounds its memory under any load. It grants credit again for each half window that it has
-//      handled.
-//  I3. At most UNREAD_BYTES_MAX and one frame wait here for an end that does not read; the next
-//      frame ends the stream.
+//  I1. Datagrams are sent in order, batched into frames.
+//  I2. At most WINDOW_BYTES plus one datagram have been sent but not yet handled by the receiver.
+//      This bounds the receiver's memory under any load. The receiver grants new credit each time
+//      it has handled half a window.
+//  I3. At most UNREAD_BYTES_MAX plus one frame are buffered here for a peer that does not read; the
+//      next frame ends the stream.
 
 import { ClusterError, messageError } from "../../errors.ts";
 import type { NodeId } from "../../runtime.ts";
@@ -15,17 +15,17 @@ import { QueueDelay } from "./queue-delay.ts";
 
 const WINDOW_BYTES = 8 * 1024 * 1024;
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
-/** A frame is written as a whole, so small frames let other streams send in between. */
+/** A frame is written in one piece, so small frames let other streams send in between. */
 const FRAME_BYTES = 256 * 1024;
 
-/** The first message of each end of a stream, as metadata of the call (handshake.ts). */
+/** The first message from each end of a stream, sent as metadata of the call (handshake.ts). */
 export interface Greeting {
   /** Empty for a client that accepts any cluster. */
   readonly cluster: string;
   readonly node: NodeId;
-  /** The address where it can be reached; empty for a client. */
+  /** The address at which the process can be reached; empty for a client. */
   readonly address: string;
-  /** The start of the process, in ms since 1970. */
+  /** When the process started, in ms since 1970. */
   readonly sinceMs: number;
 }
 
@@ -42,7 +42,7 @@ export interface LinkEvents {
   /** `waitedMs` is the queuing delay of the datagram (queue-delay.ts). */
   readonly onDatagram: (from: NodeId, datagram: Uint8Array, waitedMs: number) => void;
   readonly onFields: (fields: FrameFields, link: Link) => void;
-  /** Called when the link can send again. */
+  /** Called when the link had run out of credit and can send again. */
   readonly onRoom: (link: Link) => void;
 }
 
@@ -62,7 +62,7 @@ export class Link implements LinkEnds {
   readonly #events: LinkEvents;
   readonly #delay = new QueueDelay();
   #credit = WINDOW_BYTES;
-  /** Handled bytes for which the other end has not got credit yet. */
+  /** Bytes that were handled here, but not yet granted back to the other end as credit. */
   #handled = 0;
   #unreadBytes = 0;
   #isOpen = true;
@@ -96,7 +96,7 @@ export class Link implements LinkEnds {
     this.#write(encodeFields(fields));
   }
 
-  /** Takes a frame. A malformed one ends the stream. */
+  /** Handles a received frame. A malformed frame ends the stream. */
   receive(frame: Uint8Array): void {
     try {
       const { other } = this;
@@ -126,7 +126,7 @@ export class Link implements LinkEnds {
     this.#stream.end();
   }
 
-  /** Ends the stream of a peer that grants credit but does not read (I3). */
+  /** Writes a frame, or ends the stream if the peer grants credit but does not read (I3). */
   #write(frame: Buffer): void {
     if (!this.#isOpen) return;
     if (this.#unreadBytes > UNREAD_BYTES_MAX) {
@@ -139,7 +139,10 @@ export class Link implements LinkEnds {
     });
   }
 
-  /** Returns the credit to grant, 0 below `least`. Frames that are sent anyway carry any credit. */
+  /**
+   * Returns the credit to grant, or 0 if it is below `least`. Frames that are sent anyway carry any
+   * amount of credit.
+   */
   #takeGrant(least: number): number {
     if (this.#handled < least) return 0;
     const grant = this.#handled;
@@ -157,9 +160,10 @@ const VARINT_BYTES_MAX = 10;
 const HEADER_BYTES_MAX = 5;
 
 /**
- * Encodes a `Frame` (ringbench.proto) with these datagrams; a credit or `sentMs` of 0 is left out.
- * Datagrams and credit are encoded and decoded by hand, to save copies. The other fields go through
- * protobuf, where a field is a tag, its length as a varint, and its bytes, in any order.
+ * Encodes a `Frame` (ringbench.proto) with these datagrams; a credit or `sentMs` of 0 is omitted.
+ * Datagrams and credit are encoded and decoded by hand, to avoid copies. The other fields go
+ * through the protobuf library. In protobuf a field is a tag, its length as a varint, and its
+ * bytes, and fields may come in any order.
  */
 export function encodeFrame(
   datagrams: readonly Uint8Array[],
@@ -201,19 +205,20 @@ function writeVarint(bytes: Uint8Array, start: number, value: number): number {
   return at;
 }
 
-/** The contents of a frame besides its datagrams. */
+/** The contents of a frame other than its datagrams. */
 interface FrameParts {
   /** The size of all datagrams together. */
   readonly datagramBytes: number;
   readonly credit: number;
-  /** Whether there are fields that only protobuf decodes. */
+  /** Whether the frame has fields that only the protobuf library decodes. */
   readonly hasFields: boolean;
 }
 
 /**
- * Passes on each datagram as a view of the frame, with the time at which it was sent; 0 if unknown.
- * @throws ClusterError CLUSTER_MESSAGE for a malformed frame; datagrams before the error were
- *   passed on
+ * Calls `take` with each datagram, as a view of the frame, and the time at which it was sent (0 if
+ * unknown).
+ * @throws ClusterError CLUSTER_MESSAGE for a malformed frame; the datagrams before the error have
+ *         already been delivered
  */
 export function decodeFrame(
   frame: Uint8Array,
@@ -241,7 +246,7 @@ export function decodeFrame(
       readBytes(reader);
       hasFields = true;
     } else {
-      throw messageError(reader.at, `a frame with a field of tag ${tag}`);
+      throw messageError(reader.at, `a frame with unknown field tag ${tag}`);
     }
   }
   return { datagramBytes, credit, hasFields };
@@ -249,7 +254,7 @@ export function decodeFrame(
 
 interface Reader {
   readonly bytes: Uint8Array;
-  /** Those of `bytes`. A view is made faster from them than by `subarray`. */
+  /** The buffer and offset of `bytes`. Creating a view from them is faster than `subarray`. */
   readonly buffer: ArrayBufferLike;
   readonly byteOffset: number;
   at: number;
@@ -258,7 +263,7 @@ interface Reader {
 function readBytes(reader: Reader): Uint8Array {
   const length = readVarint(reader);
   const end = reader.at + length;
-  if (end > reader.bytes.length) throw messageError(reader.at, "a frame that ends too early");
+  if (end > reader.bytes.length) throw messageError(reader.at, "a truncated frame");
   const part = new Uint8Array(reader.buffer, reader.byteOffset + reader.at, length);
   reader.at = end;
   return part;
@@ -270,7 +275,7 @@ function readVarint(reader: Reader): number {
   let scale = 1;
   for (let length = 1; length <= VARINT_BYTES_MAX; length++) {
     const byte = bytes[reader.at++];
-    if (byte === undefined) throw messageError(reader.at, "a frame that ends too early");
+    if (byte === undefined) throw messageError(reader.at, "a truncated frame");
     value += (byte & 127) * scale;
     if (byte < 128) {
       if (value > Number.MAX_SAFE_INTEGER) break;
@@ -278,5 +283,5 @@ function readVarint(reader: Reader): number {
     }
     scale *= 128;
   }
-  throw messageError(reader.at, "a frame with a number that is too great");
+  throw messageError(reader.at, "a frame with an out-of-range varint");
 }

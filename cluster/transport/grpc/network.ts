@@ -1,19 +1,20 @@
 // Sends the datagrams of a node or client as frames on gRPC streams. Each pair of processes shares
-// one stream, whichever opened it.
+// one stream, whichever of them opened it.
 //
 // Steps:
-//  1. `send` queues a datagram for its receiver. The datagrams of one turn of the event loop leave
-//     in the next turn, in one frame per receiver. Under load they wait while each further turn
-//     adds more, for a few turns: a frame costs both ends as much as many datagrams.
+//  1. `send` queues a datagram for its receiver. The datagrams of one event-loop tick are sent in
+//     the next tick, in one frame per receiver. Under load they are held for up to a few ticks, as
+//     long as each tick adds more: a frame costs both ends as much as many datagrams.
 //  2. A process that has something to send and no stream opens one (handshake.ts).
-//  3. If both open one at the same time, the stream of the lower name stays. The other one is
-//     closed by the process that opened it, and its datagrams still arrive.
-//  4. When a stream breaks, datagrams on their way are lost, as they may be. The next datagram
-//     opens another stream, after a pause that doubles with each failure.
+//  3. If both processes open a stream at the same time, the one opened by the process with the
+//     lower name is kept. The other stream is closed by the process that opened it, and its
+//     datagrams still arrive.
+//  4. When a stream breaks, the datagrams in flight are lost, which datagram semantics allow. The
+//     next datagram opens a new stream, after a backoff that doubles with each failure.
 //
 // Invariants:
 //  I1. The handler is never called within `send`.
-//  I2. After `close` nothing is sent, delivered or tried again.
+//  I2. After `close` nothing is sent, delivered or retried.
 
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import type { NodeId, NodeNetwork, RandomStream } from "../../runtime.ts";
@@ -26,7 +27,10 @@ import { Peer } from "./peer.ts";
 
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 2000;
-/** Fewer datagrams are no sign of load, and more fill their frames well enough. */
+/**
+ * The range of queued datagrams in which sending is delayed to batch more. Fewer than `min` do not
+ * indicate load, and `max` already fill their frames well.
+ */
 const GATHERED = { min: 4, max: 128 };
 const GATHER_TURNS_MAX = 3;
 
@@ -37,11 +41,11 @@ export interface GrpcNetworkParts
   readonly clock: { nowMs(): number };
   readonly turns: Pick<Turns, "nextTurn">;
   readonly random: RandomStream;
-  /** On a node: makes the first message to a client. */
+  /** On a node: creates the first message to a client. */
   readonly welcome?: (isReadOnly: boolean) => string;
-  /** Called when a node becomes reachable or unreachable; may repeat itself. */
+  /** Called when a node becomes reachable or unreachable; may report the same state repeatedly. */
   readonly onPeer?: (node: NodeId, isThere: boolean) => void;
-  /** On a client: takes the first message of a node. */
+  /** On a client: receives the first message from a node. */
   readonly onWelcome?: (text: string) => void;
 }
 
@@ -51,9 +55,9 @@ export class GrpcNetwork implements NodeNetwork {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #book = new AddressBook();
   readonly #links = new Set<Link>();
-  /** Peers with datagrams to send in the next turn. */
+  /** Peers with datagrams to send in the next tick. */
   #due: Peer[] = [];
-  /** The datagrams since the last flush: now, and when the last turn of waiting began. */
+  /** The number of datagrams queued since the last flush: now, and at the previous tick. */
   #gathered = 0;
   #gatheredBefore = 0;
   #gatherTurns = 0;
@@ -88,7 +92,7 @@ export class GrpcNetwork implements NodeNetwork {
     this.#handler = handler;
   }
 
-  /** Whether there is a stream to the node. If not, one is opened, unless the pause still lasts. */
+  /** Whether there is a stream to the node. If not, starts to open one, except during a backoff. */
   reaches(node: NodeId): boolean {
     const peer = this.#peers.get(node) ?? this.#newPeer(node);
     if (peer.link === undefined && !peer.isDialled) this.#dial(peer, node);
@@ -110,7 +114,7 @@ export class GrpcNetwork implements NodeNetwork {
     this.#learn({ addresses });
   }
 
-  /** Connects to the node at an address. Rejects as `Handshake.open`. */
+  /** Connects to the node at an address, and returns its id. Rejects like `Handshake.open`. */
   async meet(address: string): Promise<NodeId> {
     const { other } = await this.#handshake.open(address, undefined);
     return other.node;
@@ -121,14 +125,17 @@ export class GrpcNetwork implements NodeNetwork {
     this.#handshake.accept(stream, isReadOnly);
   }
 
-  /** Sends what still waits where there is a stream with room, and closes all streams. */
+  /** Sends the queued datagrams on streams that have credit, and closes all streams. */
   close(): void {
     this.#flush();
     this.#isClosed = true;
     for (const link of this.#links) link.end();
   }
 
-  /** Does step 1. A turn does not wait for input, so an idle process loses microseconds. */
+  /**
+   * Performs step 1. These ticks do not block on I/O, so they delay an idle process by
+   * microseconds.
+   */
   readonly #gather = (): void => {
     const count = this.#gathered;
     const isGrowing = count >= GATHERED.min && count > this.#gatheredBefore;
@@ -159,7 +166,10 @@ export class GrpcNetwork implements NodeNetwork {
     return peer;
   }
 
-  /** Returns false during the pause after a failure; datagrams are lost then. */
+  /**
+   * Starts to open a stream. Returns false if it cannot, as during the backoff after a failure; the
+   * caller then drops the datagram.
+   */
   #dial(peer: Peer, node: NodeId): boolean {
     const address = this.#book.of(node);
     const { clock, random } = this.#parts;
@@ -182,7 +192,7 @@ export class GrpcNetwork implements NodeNetwork {
     return true;
   }
 
-  /** Does step 3. */
+  /** Registers a new link, and resolves simultaneous opens (step 3). */
   #adopt(link: Link): void {
     const { self, welcome } = this.#parts;
     const { other } = link;
@@ -219,11 +229,11 @@ export class GrpcNetwork implements NodeNetwork {
     if (peer?.link !== link) return;
     peer.link = undefined;
     if (!this.#isClosed) this.#parts.onPeer?.(node, false);
-    // A client that connects again has another name.
+    // A client gets a new name when it reconnects, so its entry is of no further use.
     if (address === "") this.#peers.delete(node);
   }
 
-  /** Adds addresses, and passes new ones on to all other peers. */
+  /** Adds addresses, and forwards the new ones to all other peers. */
   #learn({ addresses, welcome }: Partial<FrameFields>, from?: Link): void {
     if (welcome) this.#parts.onWelcome?.(welcome);
     // Addresses of nodes are accepted from nodes only.
@@ -238,7 +248,7 @@ const ADDRESS = /^[^\s/]+:\d{1,5}$/;
 
 /**
  * Parses the address of a node: `HOST:PORT`, or `CLUSTER@HOST:PORT`, which nodes of other clusters
- * refuse. `cluster` is "" for any.
+ * refuse. `cluster` is "" if the text names no cluster.
  */
 export function splitAddress(text: string): { readonly cluster: string; readonly address: string } {
   const at = text.lastIndexOf("@");
@@ -246,8 +256,8 @@ export function splitAddress(text: string): { readonly cluster: string; readonly
 }
 
 /**
- * The addresses of nodes. A process that learns a new one tells all its peers, so that they know a
- * joining node before they need it.
+ * The addresses of nodes. A process sends each new address to all its peers, so that they have the
+ * address of a joining node before they need it.
  */
 class AddressBook {
   readonly #byNode = new Map<NodeId, NodeAddress>();
@@ -260,7 +270,7 @@ class AddressBook {
     return [...this.#byNode.values()];
   }
 
-  /** Returns the new addresses; malformed ones are ignored. */
+  /** Adds addresses, and returns those that are new. Malformed addresses are ignored. */
   learn(addresses: readonly NodeAddress[]): NodeAddress[] {
     const news = addresses.filter((each) => {
       if (!NODE_NAME.test(each.id) || !ADDRESS.test(each.address)) return false;

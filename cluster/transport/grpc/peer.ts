@@ -1,16 +1,17 @@
-// The datagrams that wait for one other process, and the stream to it.
+// The queue of datagrams for one other process, and the stream to that process.
 //
 // Invariants:
-//  I1. Datagrams wait only while a stream is being opened, or while the other end grants no credit.
-//      Beyond WAITING_BYTES, and while the peer is unreachable, they are dropped, as they may be.
+//  I1. Datagrams are held only while a stream is being opened, or while the other end grants no
+//      credit. Beyond WAITING_BYTES, and while the peer is unreachable, they are dropped, which
+//      datagram semantics allow.
 //  I2. A datagram that is too large for a gRPC message is dropped too: it would end the stream, and
-//      lose all others on it.
+//      all other datagrams on the stream would be lost.
 
 import { CHANNEL_OPTIONS } from "./dial.ts";
 import type { Link } from "./link.ts";
 
 const WAITING_BYTES = 32 * 1024 * 1024;
-/** Leaves room for small datagrams in the same frame. */
+/** Leaves headroom for small datagrams in the same frame. */
 const DATAGRAM_BYTES_MAX = CHANNEL_OPTIONS["grpc.max_send_message_length"] - 1024 * 1024;
 
 export class Peer {
@@ -21,7 +22,7 @@ export class Peer {
   retryMs = 0;
   failures = 0;
   dropped = 0;
-  /** Whether the peer is in the list of those with datagrams to send. */
+  /** Whether the peer is in the network's list of peers to flush. */
   isDue = false;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
@@ -35,7 +36,7 @@ export class Peer {
     this.#waitingBytes += datagram.length;
   }
 
-  /** Sends as many datagrams as there is room for. */
+  /** Sends as many datagrams as the link has credit for. */
   flush(): void {
     const { link } = this;
     const waiting = this.#waiting;
@@ -49,7 +50,7 @@ export class Peer {
     for (const datagram of waiting.splice(0, sent)) this.#waitingBytes -= datagram.length;
   }
 
-  /** Drops all datagrams, since the peer is unreachable. */
+  /** Drops all queued datagrams. Called when the peer is unreachable. */
   drop(): void {
     this.dropped += this.#waiting.length;
     this.#waiting = [];

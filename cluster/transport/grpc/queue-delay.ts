@@ -1,8 +1,11 @@
-// Measures how long datagrams wait in queues, without synchronized clocks: the one-way delay, less
-// the smallest one of the last minutes. This is the queuing delay of LEDBAT (RFC 6817, sections 2.3
-// and 2.4.2).
+// Measures how long datagrams wait in queues, without synchronized clocks: the one-way delay, minus
+// the smallest one-way delay of the last few minutes. This is the queuing delay of LEDBAT (RFC
+// 6817, sections 2.3 and 2.4.2).
 
-/** The base is the least delay of this window and the one before, since clocks drift apart. */
+/**
+ * The base delay is the minimum over the current and the previous window. Older samples expire
+ * because clocks drift apart.
+ */
 const WINDOW_MS = 5 * 60_000;
 
 export class QueueDelay {
@@ -11,9 +14,9 @@ export class QueueDelay {
   #earlierBaseMs = Number.POSITIVE_INFINITY;
 
   /**
-   * @param sentMs by the clock of the other end
-   * @param nowMs by the clock of this one
-   * @returns the delay in ms, at least 0
+   * @param sentMs the send time, by the sender's clock
+   * @param nowMs the receive time, by the local clock
+   * @returns the queuing delay in ms, at least 0
    */
   measure(sentMs: number, nowMs: number): number {
     if (nowMs >= this.#windowEndMs) {
