@@ -1,11 +1,12 @@
-// An engine in C: this module calls the library that `cc` makes of the .c file of the same name.
+// An engine written in C. This module calls the shared library compiled from c-engine.c. R1 and R3
+// are rules of the engine contract (docs/own-engine.md, engines/engine.ts).
 import { constants } from "node:os";
 import { join } from "node:path";
 import { getSystemErrorName } from "node:util";
 import type { Batch, Capabilities, Engine, EngineModule, EngineOptions } from "ringbench";
 import { claimFolder, corruption, EngineError, ioError } from "ringbench";
 
-// biome-ignore format: What is claimed is tested; the rest must throw ENGINE_UNSUPPORTED.
+// biome-ignore format: Declared features are tested; all others must throw ENGINE_UNSUPPORTED.
 const supports: Capabilities = {
   durability: ["os", "sync"], persistent: true, atomicBatch: true, synchronous: true,
   scan: false, scanIsolation: false, snapshot: false, compact: false, checkpoint: false,
@@ -15,7 +16,7 @@ const supports: Capabilities = {
 const fail = (code: EngineError["code"], message: string): never => {
   throw new EngineError(code, `c-engine: ${message}`);
 };
-const refuse = () => fail("ENGINE_UNSUPPORTED", "the manifest says that it cannot");
+const refuse = () => fail("ENGINE_UNSUPPORTED", "this feature is not supported");
 
 // biome-ignore format: a line for each function
 const FUNCTIONS = {
@@ -33,7 +34,7 @@ const FUNCTIONS = {
 function load() {
   const ffi = process.getBuiltinModule("node:ffi");
   if (ffi === undefined) {
-    const cure = "use 26.9 or newer, or set NODE_OPTIONS=--experimental-ffi from 26.1 on";
+    const cure = "use 26.9 or newer, or set NODE_OPTIONS=--experimental-ffi on 26.1 or newer";
     fail("ENGINE_UNAVAILABLE", `Node ${process.versions.node} runs without node:ffi; ${cure}`);
   }
   const library = import.meta.filename.replace(/\.\w+$/, ".so");
@@ -41,29 +42,32 @@ function load() {
     return ffi.dlopen(library, FUNCTIONS).functions;
   } catch (cause) {
     const build = `cc -O2 -shared -fPIC -o ${library} ${library.replace(/so$/, "c")}`;
-    return fail("ENGINE_UNAVAILABLE", `${(cause as Error).message}; build it: ${build}`);
+    return fail(
+      "ENGINE_UNAVAILABLE",
+      `${(cause as Error).message}; build the library with: ${build}`,
+    );
   }
 }
 const native = load();
-const DELETED = 0xffff_ffff; // instead of the length of a value
+const DELETED = 0xffff_ffff; // the value length that marks a tombstone
 const { EBADMSG, ENOENT, EROFS } = constants.errno;
-/** For the longest record: its header, key and value. */
+/** Large enough for the longest record: its header, key and value. */
 const room = new Uint8Array(16 + supports.maxKeyBytes + supports.maxValueBytes);
 
-/** Returns a length, and throws an error of errno.h, which is negative. */
+/** Returns a non-negative result unchanged, and throws for a negative errno value. */
 function checkResult(result: number, path: string): number {
   if (result >= 0) return result;
-  if (result === -EROFS) fail("ENGINE_READ_ONLY", "a write failed; open it again");
-  if (result === -EBADMSG) throw corruption(path, native.engine_damaged_at(), "no valid record");
+  if (result === -EROFS) fail("ENGINE_READ_ONLY", "an earlier write failed; reopen the store");
+  if (result === -EBADMSG) throw corruption(path, native.engine_damaged_at(), "invalid record");
   const code = getSystemErrorName(result);
   throw ioError(Object.assign(new Error(code), { code }), `cannot use ${path}`, path);
 }
 
 function openC(options: EngineOptions): Engine {
   const { dir, durability, fileSystem, settings } = options;
-  for (const name of Object.keys(settings)) fail("ENGINE_OPTION", `it has no setting ${name}`);
+  for (const name of Object.keys(settings)) fail("ENGINE_OPTION", `unknown setting ${name}`);
   if (!supports.durability.includes(durability)) refuse();
-  // Locks the folder and marks it; refuses one that is in use, or holds something else.
+  // Locks and marks the folder. Throws if it is in use or contains other data.
   const lock = claimFolder(fileSystem, dir, { engine: "c", format: 1 }, options.errorIfMissing);
   const path = join(dir, "log");
   const check = (result: number) => checkResult(result, path);
@@ -72,23 +76,23 @@ function openC(options: EngineOptions): Engine {
   try {
     check(native.engine_open(path, join(dir, "synced"), opened));
     store = opened[0]!;
-    fileSystem.syncDirSync(dir); // else a loss of power may take the name of the new file
+    fileSystem.syncDirSync(dir); // makes the new files' directory entries durable
   } catch (error) {
     lock.release();
     throw error;
   }
   let closing: Promise<void> | undefined;
   const admit = (key?: Uint8Array, value?: Uint8Array): void => {
-    if (closing !== undefined) fail("ENGINE_CLOSED", "it is closed");
+    if (closing !== undefined) fail("ENGINE_CLOSED", "the store is closed");
     const { maxKeyBytes, maxValueBytes } = supports;
     if ((key?.length ?? 0) > maxKeyBytes || (value?.length ?? 0) > maxValueBytes) {
-      fail("ENGINE_LIMIT", "too long");
+      fail("ENGINE_LIMIT", "the key or value is too long");
     }
   };
   const get = (key: Uint8Array): Uint8Array | undefined => {
     admit(key);
     const length = native.engine_get(store, key, key.length, room);
-    return length === -ENOENT ? undefined : room.slice(0, check(length)); // the caller's own (R3)
+    return length === -ENOENT ? undefined : room.slice(0, check(length)); // a copy for the caller (R3)
   };
   const write = (key: Uint8Array, value: Uint8Array | undefined, more: number): void => {
     const length = value?.length ?? DELETED;
@@ -101,7 +105,7 @@ function openC(options: EngineOptions): Engine {
   };
   const writeBatch = (batch: Batch): void => {
     admit();
-    batch.forEach(admit); // refused as a whole, before anything of it was written (R1)
+    batch.forEach(admit); // validates the entire batch before writing any of it (R1)
     let left = batch.count;
     batch.forEach((key, value) => void write(key, value, --left > 0 ? 1 : 0));
   };
@@ -126,7 +130,7 @@ function openC(options: EngineOptions): Engine {
   };
 }
 
-// biome-ignore format: a line for each kind of fact
+// biome-ignore format: a line for each group of properties
 export const engine: EngineModule = {
   name: "c", version: () => "1", description: "a log and a hash table, in C",
   supports, open: async (options) => openC(options),

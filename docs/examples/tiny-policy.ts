@@ -1,4 +1,4 @@
-// A whole compaction policy for lsm: sorted runs in level 0, above one level with most of the data.
+// A complete compaction policy for lsm: sorted runs in level 0, above one level with most data.
 import type { CompactionPolicy, PolicyTable } from "ringbench/lsm";
 
 const RUNS = 8;
@@ -13,10 +13,11 @@ export const policy: CompactionPolicy = {
       1,
       levels.findLastIndex((tables) => tables.length > 0),
     );
-    // The store adds what overlaps there: all of the level, so it must be worth it.
+    // The store also rewrites all overlapping tables of the target level, which is all of them.
+    // That only pays off once the runs have at least a fifth of the level's size.
     const isWorth = 5 * bytesOf(runs) >= bytesOf(levels[deepest]!);
     if (isWorth) return { tables: idsOf(runs), toLevel: deepest };
-    // Otherwise the newest runs become one, with each older run that is no larger than they are.
+    // Otherwise, merge the two newest runs, and each older run that is no larger than their total.
     let count = 2;
     while (count < RUNS && runs[count]!.bytes <= bytesOf(runs.slice(0, count))) count++;
     return { tables: idsOf(runs.slice(0, count)), toLevel: 0 };

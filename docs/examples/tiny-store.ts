@@ -1,15 +1,15 @@
-// A whole adapter: a store that keeps each record in a file of a folder, as files:///tmp/records.
+// A complete store adapter that keeps each record in its own file. Address: files:///tmp/records.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Found, ServedKind, ServedStore, StoreClient, StoreUse } from "ringbench/store";
 import { STORE_ERRORS, StoreError } from "ringbench/store";
 
-/** Names of files keep the order of the keys' bytes, and end differently from the mark. */
+/** Hex file names sort in key order. The suffix distinguishes records from the marker file. */
 const nameOf = (key: Uint8Array) => `${Buffer.from(key).toString("hex")}.record`;
 const MARK = "made-by-ringbench";
 
-/** Answers undefined for a file or folder that is not there. */
+/** Resolves to undefined if the file or folder does not exist. */
 async function ifThere<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work;
@@ -27,13 +27,13 @@ function clientOf(dir: string): StoreClient {
   };
   const done: Found = { values: [], attempts: 1 };
   return {
-    ...STORE_ERRORS, // which errors are the store's, and after which none can succeed
-    wantsContext: false, // a write replaces what is there
+    ...STORE_ERRORS, // classifies errors: which come from the store, and which are fatal
+    wantsContext: false, // a write overwrites the value, so it needs no causal context
     get,
-    getFromAll: get, // there is one copy
+    getFromAll: get, // there is only one replica
     put: async (key, value) => {
       const file = join(dir, nameOf(key));
-      const part = `${file}.${++writes}`; // a read never finds half a record
+      const part = `${file}.${++writes}`; // write, then rename: reads never see a partial record
       await ifThere(writeFile(part, value).then(() => rename(part, file)));
       return done;
     },
@@ -57,12 +57,13 @@ function clientOf(dir: string): StoreClient {
 async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> {
   const dir = join(fileURLToPath(`file://${address.pathname}`), `ringbench-${space}`);
   return {
-    clients: [clientOf(dir)], // logical clients are shared out over these connections
+    clients: [clientOf(dir)], // logical clients are distributed over these connections
     version: "1",
     copies: 1,
     durability: "os",
     notes: [],
     promise: "linearizable",
+    // Reports who created the data. The three results are fixed by the ServedStore interface.
     owner: async () => {
       const names = (await ifThere(readdir(dir))) ?? [];
       if (names.length === 0) return "nobody";
@@ -82,7 +83,7 @@ export const store: ServedKind = {
   name: "files",
   schemes: ["files"],
   connect,
-  // By the store's own names; the first is the default.
+  // The consistency levels, in the store's own terms; the first is the default.
   reads: ["any"],
   writes: ["any"],
 };
