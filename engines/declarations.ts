@@ -1,7 +1,7 @@
-// The settings and profiles that the module of an engine declares.
+// Reads and validates the settings and profiles that an engine module declares.
 //
-// A user's module may have a field of its own named `settings` or `profiles`. Only a function is a
-// declaration, so they are read through this file.
+// A user's module may have an unrelated field named `settings` or `profiles`. Only a function
+// counts as a declaration, so always read them through this file.
 
 import type { EngineModule, EngineProfile, SettingSpecs } from "./engine.ts";
 import { firstLine } from "./user-module.ts";
@@ -17,7 +17,9 @@ export function declaredProfiles(
   return typeof module.profiles === "function" ? module.profiles(cacheBytes) : [];
 }
 
-/** The first declaration that has not the shape of its type, with the cure; else undefined. */
+/**
+ * Returns a message, with advice, for the first malformed declaration; undefined if all are valid.
+ */
 export function malformedDeclaration(module: EngineModule, cacheBytes: number): string | undefined {
   const checks = {
     settings: () => wrongSettings(declaredSettings(module, cacheBytes)),
@@ -28,7 +30,10 @@ export function malformedDeclaration(module: EngineModule, cacheBytes: number): 
       const wrong = check();
       if (wrong !== undefined) return wrong;
     } catch (error) {
-      return `\`${method}(${cacheBytes})\` throws "${firstLine(error)}"; let it take any cache`;
+      return (
+        `\`${method}(${cacheBytes})\` threw ` +
+        `"${firstLine(error)}"; it must accept any cache size`
+      );
     }
   }
   return undefined;
@@ -42,11 +47,12 @@ function hasFields(value: unknown): value is Fields {
 }
 
 function wrongSettings(specs: unknown): string | undefined {
-  if (!hasFields(specs)) return "`settings()` must return an object with the settings by name";
+  if (!hasFields(specs))
+    return "`settings()` must return an object that maps setting names to their declarations";
   for (const [name, spec] of Object.entries(specs)) {
     if (!hasFields(spec)) return `setting ${name} must be an object: { kind, default, meaning }`;
     const need = needOfKind(spec) ?? needOfWords(spec);
-    if (need !== undefined) return `setting ${name} needs ${need}`;
+    if (need !== undefined) return `setting ${name} requires ${need}`;
   }
   return undefined;
 }
@@ -59,36 +65,40 @@ function needOfKind({ kind, default: value, min, max, values }: Fields): string 
       return typeof value === "string" ? undefined : "a string as `default`";
     case "choice": {
       const isList = Array.isArray(values) && values.every((each) => typeof each === "string");
-      return isList && values.length > 0 ? undefined : "strings as `values`, the default first";
+      return isList && values.length > 0
+        ? undefined
+        : "a non-empty array of strings as `values`, with the default first";
     }
     case "integer": {
       if (![value, min, max].every(Number.isInteger)) {
-        return "whole numbers as `default`, `min` and `max`";
+        return "integers as `default`, `min` and `max`";
       }
       const isWithin = Number(min) <= Number(value) && Number(value) <= Number(max);
-      return isWithin ? undefined : `a \`default\` from ${min} to ${max}, not ${value}`;
+      return isWithin ? undefined : `a \`default\` from ${min} to ${max}, got ${value}`;
     }
     default:
-      return `"boolean", "integer", "choice" or "module" as \`kind\`, not ${String(kind)}`;
+      return `"boolean", "integer", "choice" or "module" as \`kind\`, got ${String(kind)}`;
   }
 }
 
 function needOfWords({ meaning, defaultText = "", rangeNote = "" }: Fields): string | undefined {
-  if (typeof meaning !== "string" || meaning.trim() === "") return "a `meaning`: say what it does";
-  if (typeof defaultText !== "string") return "a string as `defaultText`, or none";
-  return typeof rangeNote === "string" ? undefined : "a string as `rangeNote`, or none";
+  if (typeof meaning !== "string" || meaning.trim() === "")
+    return "a non-empty `meaning` that describes what the setting does";
+  if (typeof defaultText !== "string") return "a string as `defaultText`, if present";
+  return typeof rangeNote === "string" ? undefined : "a string as `rangeNote`, if present";
 }
 
 function wrongProfiles(profiles: unknown): string | undefined {
   if (!Array.isArray(profiles)) return "`profiles()` must return an array";
   for (const [i, profile] of profiles.entries()) {
     if (!hasFields(profile) || typeof profile.name !== "string") {
-      return `profile ${i + 1} needs a \`name\`: write { name, why, settings }`;
+      return `profile ${i + 1} requires a \`name\`: declare it as { name, why, settings }`;
     }
     const { name, why, settings } = profile;
-    if (typeof why !== "string") return `profile ${name} needs a \`why\`: say what it helps`;
+    if (typeof why !== "string")
+      return `profile ${name} requires a \`why\` that describes which workloads it helps`;
     if (!hasFields(settings) || !Object.values(settings).every(isSettingValue)) {
-      return `profile ${name} needs \`settings\`: an object of strings, numbers and booleans`;
+      return `profile ${name} requires \`settings\`: an object of strings, numbers and booleans`;
     }
   }
   return undefined;

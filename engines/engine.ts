@@ -7,23 +7,23 @@
 //      changes nothing. Our engines and adapters throw ENGINE_TYPE for anything but a Uint8Array.
 //  R2. An engine copies its arguments before the call returns, even if it returns a promise. So the
 //      caller may reuse its buffers at once.
-//  R3. The caller owns what `get` returns. What a cursor's chunk returns is valid until the next
-//      call on that cursor.
-//  R4. Hot calls return a value or a promise. Writers that wait for the same group commit may get
-//      the same promise object, so that one continuation can serve them all.
+//  R3. The caller owns what `get` returns. The keys and values in a cursor's chunk are valid until
+//      the next call on that cursor.
+//  R4. Hot-path methods return either a value or a promise. Writers that wait for the same group
+//      commit may get the same promise object, so that one continuation can serve them all.
 //  R5. A write is visible once it is appended, which may be before it is acknowledged
 //      (`showsWrites`).
-//  R6. An acknowledged write is as durable as the level says, and so is every earlier write to this
-//      engine: a prefix of the writes survives, in order. At `os` this applies to the end of the
-//      process. After a loss of power, all writes covered by `flush` or `close` survive, and any
-//      part of the later ones; in our own engines, a prefix of these.
+//  R6. An acknowledged write is as durable as its durability level promises, and so is every
+//      earlier write to this engine: a prefix of the writes survives, in order. At `os` this holds
+//      when the process exits or is killed. After a loss of power, all writes covered by `flush` or
+//      `close` survive, and any part of the later ones; in our own engines, a prefix of these.
 //  R7. Data from a file is returned only after its checksum was verified. This applies to our own
 //      engines; for adapters see `supports.verifiesReads`.
 //  R8. Errors that a user can cause are EngineError with a stable code (errors.ts).
-//  R9. In another thread (`share`), a read sees all writes that were acknowledged before its turn
-//      of the event loop, and a batch as a whole or not at all. A snapshot there may be taken a
-//      little after its call, but before the first read in it. However that thread ends, the
-//      others can go on.
+//  R9. In another thread (`share`), a read sees all writes that were acknowledged before the
+//      current event-loop tick of that thread, and sees a batch atomically. A snapshot in that
+//      thread may be taken shortly after the call to `snapshot`, but before the first read from it.
+//      The other threads can continue regardless of how that thread terminates.
 
 import type { FileSystem } from "./storage/filesystem.ts";
 import type { Clock } from "./storage/machine.ts";
@@ -34,7 +34,7 @@ export type MaybePromise<T> = T | Promise<T>;
  * When a write is acknowledged. The levels mean the same for every engine, and are printed in every
  * result row.
  *
- * - `memory`: the write is in the memory of our process, and lost with it.
+ * - `memory`: the write is in the memory of this process, and is lost if the process dies.
  * - `os`: the kernel has the bytes, by `write(2)` or in a mapped file, so the write survives
  *   `kill -9`. Writers of one tick may share a write.
  * - `group`: an `fdatasync` that began after the write has returned; all waiting writers share it.
@@ -44,19 +44,20 @@ export type Durability = "memory" | "os" | "group" | "sync";
 
 export const DURABILITIES: readonly Durability[] = ["memory", "os", "group", "sync"];
 
-/** The longest key of the contract, in bytes, inclusive. */
+/** The maximum key length that the contract allows, in bytes, inclusive. */
 export const KEY_BYTES_MAX = 65_535;
 
-/** The longest value that every engine must take, in bytes, inclusive. */
+/** Every engine must accept values up to this length, in bytes, inclusive. */
 export const VALUE_BYTES_MIN_SUPPORTED = 16 * 1024 * 1024;
 
 /**
- * What threads may do with an engine that another one has opened. `readers` read by themselves, and
- * hand their writes to the thread that opened it; with `all` they write by themselves too.
+ * How other threads can use an engine that one thread has opened. With `readers` they read
+ * directly, and forward their writes to the thread that opened the engine. With `all` they also
+ * write directly.
  */
 export type ThreadSupport = "none" | "readers" | "all";
 
-/** The abilities of an engine. The conformance suite adapts to them, and reports print them. */
+/** The capabilities of an engine. The conformance suite adapts to them, and reports print them. */
 export interface Capabilities {
   /** The supported levels; opening the engine at another one throws ENGINE_UNSUPPORTED. */
   readonly durability: readonly Durability[];
@@ -86,11 +87,14 @@ export interface Capabilities {
   readonly checkpoint: boolean;
   /** `compact` has an effect. When false, it throws ENGINE_UNSUPPORTED. */
   readonly compact: boolean;
-  /** Whether merges get on only as more is written, so that to wait is no use. Default: no. */
+  /**
+   * Whether merges make progress only during writes, so that waiting for them on an idle engine is
+   * pointless. Default: false.
+   */
   readonly compactsOnWrites?: boolean;
   /** Every byte read from a file is verified before it is returned. */
   readonly verifiesReads: boolean;
-  /** Data survives `close`. False for `null`. */
+  /** Data survives `close`. False for the `null` engine. */
   readonly persistent: boolean;
   /** Whether other threads can use an open engine. Default: none. */
   readonly threads?: ThreadSupport;
@@ -113,31 +117,35 @@ export interface EngineOptions {
   /** The total size of caches for data from disk and of in-memory tails, in bytes. */
   readonly cacheBytes: number;
   /**
-   * `one`: at `os` and `memory` a write is complete when the call returns. `tick`: all writes of
-   * one turn of the microtask queue go to the kernel at once and share a promise, which suits many
-   * clients.
+   * `one`: at `os` and `memory` a write is complete when the call returns. `tick`: all writes made
+   * in one run of the microtask queue go to the kernel together and share a promise, which suits
+   * many concurrent clients.
    */
   readonly writeGrouping: "one" | "tick";
   /**
-   * Where long work runs. `worker`: on a thread of its own, if the engine has such work and uses
-   * the real file system. `inline`: on this thread, in steps that depend only on the calls, so that
-   * a simulation is repeatable.
+   * Where long-running work, such as compaction, runs. `worker`: on a separate thread, if the
+   * engine has such work and uses the real file system. `inline`: on the calling thread, in steps
+   * that depend only on the sequence of calls, so that a simulation is repeatable.
    */
   readonly background: "worker" | "inline";
   /**
-   * Whether worker threads rest between their steps while they have time to spare, so that a server
-   * that shares its cores with them goes on answering. Default: false.
+   * Whether worker threads pause between steps while their work is not urgent, so that a server on
+   * the same cores stays responsive. Default: false.
    */
   readonly spreadsWork?: boolean;
   /** Measures stalls and latencies for `stats`; stored data does not depend on it. */
   readonly clock: Clock;
   /** Called when background work and stalls begin and end. It must not call the engine. */
   readonly onEvent: (event: EngineEvent) => void;
-  /** Settings of this engine, by name. An unknown one throws ENGINE_OPTION with the valid ones. */
+  /**
+   * Engine-specific settings, by name. An unknown name throws ENGINE_OPTION, which lists the valid
+   * names.
+   */
   readonly settings: Readonly<Record<string, string | number | boolean>>;
   /**
-   * Allows a loss of power to destroy the store, even flushed data, so that no write has extra
-   * costs. For measurements and reproducible data. Default: false.
+   * Marks the store as disposable: a power loss may destroy it, even flushed data, so that writes
+   * pay nothing to protect earlier ones. Meant for benchmarks and for data that can be regenerated.
+   * Default: false.
    */
   readonly scratch?: boolean;
 }
@@ -150,7 +158,7 @@ export interface EngineEvent {
   readonly id: number;
   /** Describes the work, for example "4 files of level 0 into level 1". */
   readonly detail?: string;
-  /** Bytes read and written; only at the end. */
+  /** Bytes read and written; set only in the `end` phase. */
   readonly bytes?: number;
 }
 
@@ -191,7 +199,10 @@ export interface Cursor {
   close(): MaybePromise<void>;
 }
 
-/** An immutable state of the engine. Close it, since it keeps files from being removed. */
+/**
+ * An immutable view of the engine's state. Close it after use: an open snapshot prevents the
+ * removal of obsolete files.
+ */
 export interface Snapshot {
   close(): void;
 }
@@ -206,7 +217,10 @@ export interface Batch {
   readonly byteLength: number;
   put(key: Uint8Array, value: Uint8Array): this;
   delete(key: Uint8Array): this;
-  /** Visits operations in order. A delete has no value. The views end with the callback. */
+  /**
+   * Visits the operations in order. A delete has no value. The key and value are views that are
+   * valid only during the callback.
+   */
   forEach(visit: BatchVisitor): void;
   clear(): void;
 }
@@ -227,7 +241,7 @@ export const STATS_COUNTERS = [
   "mappedWrites",
 ] as const;
 
-/** Statistics with the same meaning for all engines. An unknown figure is undefined, never 0. */
+/** Statistics with the same meaning for all engines. An unknown value is undefined, never 0. */
 export interface EngineStats {
   /** The number of live keys, if known without a scan. */
   readonly keys?: number;
@@ -248,20 +262,26 @@ export interface EngineStats {
   readonly cacheHits?: number;
   readonly cacheMisses?: number;
   readonly filterChecks?: number;
-  /** Checks that spared a read, and those that led to one although the key was absent. */
+  /**
+   * Filter checks that avoided a read, and (next field) checks that caused a read although the key
+   * was absent.
+   */
   readonly filterNegatives?: number;
   readonly filterFalsePositives?: number;
   /** How often writes waited for background work, and for how long in total. */
   readonly stalls?: number;
   readonly stallNs?: number;
-  /** The mean time of sampled gets answered from memory, and of those that read a file. */
+  /**
+   * The mean latency of sampled gets served from memory, and (next field) of sampled gets that read
+   * a file.
+   */
   readonly hitLatencyNs?: number;
   readonly missLatencyNs?: number;
   /** Files and bytes of each level, from 0; only for engines with levels. */
   readonly levels?: readonly { readonly files: number; readonly bytes: number }[];
   /**
-   * Bytes that have yet to be compacted or merged as far as is known; 0 if and only if nothing is
-   * due. Whoever measures waits until then, unless `supports` has `compactsOnWrites`.
+   * The estimated number of bytes that remain to be compacted or merged; 0 if and only if no work
+   * is due. Benchmarks wait until it is 0, unless `supports.compactsOnWrites` is set.
    */
   readonly compactionDebtBytes?: number;
   /** Bytes on disk of the newest record of each key, including headers. */
@@ -276,11 +296,14 @@ export interface EngineStats {
   readonly syncs?: number;
   /** The number of writes to logs since open. */
   readonly writes?: number;
-  /** The number of those that went through a memory mapping instead of write(2). */
+  /** The number of log writes that went through a memory mapping instead of write(2). */
   readonly mappedWrites?: number;
-  /** The current level, if it is stronger than the one at which the engine was opened. */
+  /**
+   * The effective durability level, if it is stronger than the level at which the engine was
+   * opened.
+   */
   readonly durability?: Durability;
-  /** Facts about the last open, such as its duration and the kind of recovery. */
+  /** Information about the last open, such as its duration and the kind of recovery. */
   readonly recovery?: Readonly<Record<string, number | string | boolean>>;
 }
 
@@ -304,8 +327,8 @@ export interface Engine {
   readonly supports: Capabilities;
   readonly durability: Durability;
   /**
-   * Whether `get` already returns all writes whose calls have returned, and not only those that are
-   * acknowledged. It may be false for a while, when writes wait. Default: false.
+   * Whether `get` already sees every write whose call has returned, including writes that are not
+   * acknowledged yet. It may be temporarily false while writes are stalled. Default: false.
    */
   readonly showsWrites?: boolean;
   /** The newest value, or undefined when the key is absent. An empty value is not undefined. */
@@ -322,8 +345,8 @@ export interface Engine {
   scan(options?: ScanOptions): Cursor;
   snapshot(): Snapshot;
   /**
-   * Makes all earlier writes as durable as `sync` does, at any level. No later write endangers
-   * them, unless the store is `scratch`; so at `os`, later writes may become slower
+   * Makes all earlier writes as durable as `sync` does, at any level. Unless the store is
+   * `scratch`, later writes cannot put them at risk, so at `os` later writes may become slower
    * (`supports.osOnceFlushed`).
    */
   flush(): MaybePromise<void>;
@@ -335,8 +358,8 @@ export interface Engine {
   checkpoint(dir: string): Promise<void>;
   stats(): EngineStats;
   /**
-   * Names this engine for other threads of the process, which attach to it through its module. Only
-   * with `supports.threads`, and on the real file system.
+   * Returns a handle that other threads of this process can pass to `EngineModule.attach`. Requires
+   * `supports.threads` and the real file system.
    */
   share?(): EngineHandle;
   /**
@@ -349,7 +372,7 @@ export interface Engine {
 
 /** An open engine, as plain data that can be posted to other threads of the same process. */
 export interface EngineHandle {
-  /** The thread that opened it, and its number there. */
+  /** The process and thread that opened the engine, and the engine's number within that thread. */
   readonly process: number;
   readonly thread: number;
   readonly number: number;
@@ -359,17 +382,20 @@ export interface EngineHandle {
   > & { readonly scratch: boolean };
   /** Counters in shared memory by which threads notice changes. */
   readonly control: Int32Array<SharedArrayBuffer>;
-  /** What else the module needs, if anything. */
+  /** Any additional data that the engine module needs in order to attach. */
   readonly native?: unknown;
 }
 
-/** What `ringbench settings` prints of a setting, beside its default and range. */
+/**
+ * The help text that `ringbench settings` prints for a setting, in addition to its default and
+ * range.
+ */
 interface SettingWords {
-  /** What it does, in a few words without a full stop. */
+  /** What the setting does, as a short phrase without a full stop. */
   readonly meaning: string;
-  /** The default in words, if it follows from the cache or from other settings. */
+  /** A description of the default, if it is derived from the cache size or from other settings. */
   readonly defaultText?: string;
-  /** What the range does not say, such as a dependence on another setting. */
+  /** A constraint that the range does not express, such as a dependency on another setting. */
   readonly rangeNote?: string;
 }
 
@@ -378,7 +404,7 @@ export interface BooleanSetting extends SettingWords {
   readonly default: boolean;
 }
 
-/** If its name ends in `Bytes`, commands take and print it with units. */
+/** An integer setting. If its name ends in `Bytes`, commands accept and print it with units. */
 export interface IntegerSetting extends SettingWords {
   readonly kind: "integer";
   readonly default: number;
@@ -390,11 +416,14 @@ export interface IntegerSetting extends SettingWords {
 
 export interface ChoiceSetting extends SettingWords {
   readonly kind: "choice";
-  /** The first is the default. */
+  /** The allowed values; the first is the default. */
   readonly values: readonly string[];
 }
 
-/** A part that comes with the engine, or a user's module: a path or a package. */
+/**
+ * A setting that selects a pluggable component: the name of a built-in one, or the path or package
+ * name of a user's module.
+ */
 export interface ModuleSetting extends SettingWords {
   readonly kind: "module";
   readonly default: string;
@@ -402,16 +431,19 @@ export interface ModuleSetting extends SettingWords {
 
 export type SettingSpec = BooleanSetting | IntegerSetting | ChoiceSetting | ModuleSetting;
 
-/** The settings of an engine by name: what `readSettings` checks, and help and docs show. */
+/**
+ * The settings of an engine by name. `readSettings` validates against them, and the help and docs
+ * list them.
+ */
 export type SettingSpecs = Readonly<Record<string, SettingSpec>>;
 
-/** Settings that are worth a trial with `choose --try`, since they help some traffic. */
+/** A named group of settings that helps some workloads, and that `choose --try` can benchmark. */
 export interface EngineProfile {
-  /** Letters, digits and hyphens; unique in its engine. */
+  /** Letters, digits and hyphens; unique among the profiles of the engine. */
   readonly name: string;
-  /** Which traffic it helps and what it costs, in a sentence without a full stop. */
+  /** Which workloads the profile helps and what it costs, in a sentence without a full stop. */
   readonly why: string;
-  /** The settings that it changes. */
+  /** The settings that the profile changes. */
   readonly settings: EngineOptions["settings"];
 }
 
@@ -420,18 +452,25 @@ export interface EngineModule {
   readonly name: string;
   /** One line for `--help` and reports. */
   readonly description: string;
-  /** The version for reports: ours, or that of the native package. */
+  /** The version for reports: that of ringbench, or that of the native package. */
   version(): string;
   readonly supports: Capabilities;
-  /** Its settings, with the defaults for this cache. Absent if it has none, or does not tell. */
+  /**
+   * Returns the engine's settings, with their defaults for this cache size. Absent if the engine
+   * declares no settings.
+   */
   settings?(cacheBytes: number): SettingSpecs;
-  /** The values of its settings where none are given. Absent if it has none, or does not tell. */
+  /**
+   * Returns the default values of the engine's settings. Absent if the engine has no settings or
+   * does not expose their defaults.
+   */
   defaults?(cacheBytes: number): EngineOptions["settings"];
-  /** At most eight profiles for a store with this cache. Absent if it has none. */
+  /** Returns at most eight profiles for this cache size. Absent if the engine has no profiles. */
   profiles?(cacheBytes: number): readonly EngineProfile[];
   /**
-   * Loads the modules that these settings name, so that `open` uses nothing but its options: for
-   * virtual time, in which no real file can be read. Absent if settings name none.
+   * Preloads the modules that these settings refer to, so that `open` depends only on its options.
+   * Simulations need this, because they cannot read real files in virtual time. Absent if no
+   * setting refers to a module.
    */
   prepare?(settings: EngineOptions["settings"]): Promise<void>;
   /** Throws EngineError; ENGINE_UNAVAILABLE when the required package is not installed. */

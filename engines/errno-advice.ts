@@ -1,8 +1,11 @@
-// Gives advice for each error of the operating system that a file operation can return.
+// Maps each operating system error that a file operation can return to advice for the user.
 
-const RETRY = "and go on or start again: what was acknowledged is there";
+const RETRY = "then retry or restart: no acknowledged write was lost";
 
-/** Each errno has its text from strerror(3), which native stores report instead, and advice. */
+/**
+ * For each errno: a pattern for its strerror(3) text, which native stores report instead of the
+ * code, and the advice. Some patterns omit the first letter, whose case differs between platforms.
+ */
 const ADVICE: Readonly<Record<string, readonly [text: string, advice: string]>> = {
   EMFILE: [
     "Too many open files(?! in system)",
@@ -14,23 +17,32 @@ const ADVICE: Readonly<Record<string, readonly [text: string, advice: string]>> 
   ],
   ENOSPC: ["No space left on device", `free some space, ${RETRY}`],
   EDQUOT: ["Dis[kc] quota exceeded", `remove files of this user or raise the quota, ${RETRY}`],
-  EFBIG: ["File too large", `raise ulimit -f or use a file system for larger files, ${RETRY}`],
+  EFBIG: [
+    "File too large",
+    `raise ulimit -f or use a file system that supports larger files, ${RETRY}`,
+  ],
   EACCES: ["Permission denied", "give this user access to the file and its folders (chown, chmod)"],
   EPERM: [
     "Operation not permitted",
     "check the owner and attributes of the file (lsattr), and the rules of any sandbox",
   ],
-  EROFS: ["Read-only file system", "mount the file system read-write, or use a folder on another"],
+  EROFS: [
+    "Read-only file system",
+    "mount the file system read-write, or use a folder on another file system",
+  ],
   ENOENT: ["No such file or directory", "check the path, and that no other program removes files"],
   EEXIST: ["File exists", "move the existing file away, or use another path"],
-  ENOTDIR: ["Not a directory", "a part of the path is a file: use the path of a folder"],
-  EISDIR: ["Is a directory", "a folder has the name of this file: move it away"],
+  ENOTDIR: ["Not a directory", "a component of the path is a file: use the path of a folder"],
+  EISDIR: ["Is a directory", "a folder exists where a file is expected: move the folder away"],
   ENOTEMPTY: ["Directory not empty", "empty the folder, or use another one"],
   ENAMETOOLONG: ["File name too long", "use a shorter path"],
   ELOOP: ["Too many levels of symbolic links", "remove the loop of symbolic links in the path"],
   EXDEV: ["ross-device link", "keep all files of the folder on one file system"],
   EMLINK: ["Too many links", "remove subfolders of the parent folder, or use another one"],
-  EIO: ["Input/output error", "the device is failing: check dmesg, and copy the data to another"],
+  EIO: [
+    "Input/output error",
+    "the device is failing: check dmesg, and copy the data to another device",
+  ],
   ENXIO: ["No such device or address", "use a regular file on a connected device"],
   ENODEV: ["No such device", "connect the device, and mount it again"],
   ESTALE: [
@@ -46,12 +58,18 @@ const ADVICE: Readonly<Record<string, readonly [text: string, advice: string]>> 
   EAGAIN: ["Resource temporarily unavailable", "try again, or raise ulimit -u for more threads"],
   EINTR: ["Interrupted system call", "a signal interrupted the call: try again"],
   EBADF: ["Bad file descriptor", "the file was closed: finish all calls before closing the engine"],
-  EINVAL: ["Invalid argument", "the file system refuses this name or call: use another of either"],
+  EINVAL: [
+    "Invalid argument",
+    "the file system rejects this name or operation: use another name or file system",
+  ],
   ENOTSUP: ["Operation not supported", "use a local file system such as ext4, XFS or APFS"],
-  ENOSYS: ["Function not implemented", "use a kernel, sandbox and file system that have this call"],
+  ENOSYS: [
+    "Function not implemented",
+    "use a kernel, sandbox and file system that support this system call",
+  ],
 };
 
-/** Returns the advice for the errno of `cause`, or else for one that the message names. */
+/** Returns the advice for the errno of `cause`, or else for an errno that the message mentions. */
 export function findErrnoAdvice(cause: unknown, message: string): string | undefined {
   const code = (cause as { code?: unknown } | null | undefined)?.code;
   if (typeof code === "string" && Object.hasOwn(ADVICE, code)) return ADVICE[code]![1];

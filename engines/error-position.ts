@@ -1,17 +1,21 @@
 // Finds the position of an error in a user's module, from the output of Node.
 //
 // Steps:
-//  1. For errors of compiling and linking, Node may print the position before the error:
-//     `file:///mine.ts:2`, the line, perhaps with preceding ones, and a caret under the column.
+//  1. For compile and link errors, Node may print the position before the error:
+//     `file:///mine.ts:2`, the source line, possibly with preceding lines, and a caret under the
+//     column.
 //  2. For thrown errors, the position is the first stack frame outside of Node.
 
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Stack frames from here on belong to the caller of the module, not to the module. */
+/**
+ * A stack frame in this folder belongs to ringbench's code that called the module, not to the
+ * module.
+ */
 const OWN_FOLDER = path.dirname(fileURLToPath(import.meta.url)) + path.sep;
 
-/** A process that has not compiled the module after this time hangs. */
+/** The timeout for the child process that compiles the module. */
 const COMPILE_MS_MAX = 60_000;
 
 /** Returns `file:line:column`, counted from 1; undefined when the error has no position. */
@@ -22,8 +26,9 @@ export function errorPosition(error: unknown): string | undefined {
 
 /**
  * Adds the position of a syntax error to its stack. Node does this itself for TypeScript and
- * CommonJS. For other modules it prints the position only when the error ends the process, so
- * another process imports the module. None of its code runs, as it is compiled first.
+ * CommonJS. For other modules it prints the position only when the error ends the process, so this
+ * function imports the module in a child process. None of the module's code runs, because
+ * compilation fails first.
  */
 export async function addPosition(error: unknown, url: string): Promise<void> {
   if (!(error instanceof SyntaxError) || errorPosition(error) !== undefined) return;

@@ -1,4 +1,4 @@
-// User errors of engines. Dispatch on `code`, never on the message.
+// The errors that engines report to users. Dispatch on `code`, never on the message.
 
 import { AssertionError } from "node:assert";
 import { findErrnoAdvice } from "./errno-advice.ts";
@@ -8,8 +8,9 @@ import { findErrnoAdvice } from "./errno-advice.ts";
  * - `ENGINE_LOCKED`: another process, or another open engine in this one, holds the folder.
  * - `ENGINE_WRONG_FOLDER`: the folder has data of another engine, another version, or another
  *   program.
- * - `ENGINE_NOT_FOUND`: the store does not exist, and the caller asked not to create it.
- * - `ENGINE_NO_SPACE`: the disk is full; nothing was changed, and writes resume once there is room.
+ * - `ENGINE_NOT_FOUND`: the store does not exist, and `errorIfMissing` is set.
+ * - `ENGINE_NO_SPACE`: the disk is full; nothing was changed, and writes resume once space is
+ *   freed.
  * - `ENGINE_READ_ONLY`: a failed sync or a failed clean-up after a failed write; reopen to write
  *   again.
  * - `ENGINE_IO`: any other failure of the file system, with its cause.
@@ -20,9 +21,9 @@ import { findErrnoAdvice } from "./errno-advice.ts";
  * - `ENGINE_OPTION`: an unknown setting of this engine, a misspelled or missing option, or a value
  *   of the wrong type or out of range.
  * - `ENGINE_UNSUPPORTED`: the engine does not support the call (`supports`).
- * - `ENGINE_UNAVAILABLE`: the optional package behind the engine is not installed or does not load,
- *   a compaction policy of the user fails, or the system is Windows.
- * - `ENGINE_UNKNOWN`: no engine of this name.
+ * - `ENGINE_UNAVAILABLE`: the optional package behind the engine is not installed or cannot be
+ *   loaded, a user's compaction policy fails, or the system is Windows.
+ * - `ENGINE_UNKNOWN`: there is no engine with this name.
  * - `ENGINE_CLOSED`: a call after `close`.
  */
 export type EngineErrorCode =
@@ -49,25 +50,26 @@ export interface EngineErrorDetails {
   readonly cause?: unknown;
 }
 
-/** The default cures, for messages without one; a cure follows a "; ". */
+/** The default advice for each code. It is appended, after "; ", to messages that have none. */
 const CURES: Readonly<Record<EngineErrorCode, string>> = {
   ENGINE_CORRUPTION: "restore a checkpoint, load the data again, or run ringbench repair",
-  ENGINE_LOCKED: "close the other, or use another folder",
-  ENGINE_WRONG_FOLDER: "name another folder, or the right engine",
-  ENGINE_NOT_FOUND: "check the path, or load first",
-  ENGINE_NO_SPACE: "free some space, and go on or start again: what was acknowledged is there",
-  ENGINE_READ_ONLY: "look after the disk; close the engine and open it again",
+  ENGINE_LOCKED: "close the process or engine that is using the folder, or use another folder",
+  ENGINE_WRONG_FOLDER: "use another folder, or the engine that created this one",
+  ENGINE_NOT_FOUND: "check the path, or load data into the store first",
+  ENGINE_NO_SPACE: "free some space, then retry or restart: no acknowledged write was lost",
+  ENGINE_READ_ONLY: "check the disk, then close the engine and open it again",
   ENGINE_IO: "check the permissions of the folder, its mount, and the kernel log (dmesg)",
-  ENGINE_LIMIT: "stay within the limits of the manifest, or use another engine",
+  ENGINE_LIMIT: "stay within the limits in the engine's `supports`, or use another engine",
   ENGINE_TYPE: "convert text with Buffer.from(text)",
-  ENGINE_OPTION: "leave the setting out for its default",
-  ENGINE_UNSUPPORTED: "ask for what the manifest claims, or use another engine",
-  ENGINE_UNAVAILABLE: "install what the message names, or mend the module",
+  ENGINE_OPTION: "omit the setting to use its default",
+  ENGINE_UNSUPPORTED:
+    "use only the features listed in the engine's `supports`, or use another engine",
+  ENGINE_UNAVAILABLE: "install the missing package, or fix the module",
   ENGINE_UNKNOWN: "check the name, or export an EngineModule as `engine`",
-  ENGINE_CLOSED: "close last, or open it again",
+  ENGINE_CLOSED: "finish all calls before closing the engine, or open it again",
 };
 
-/** Matches messages that already have a cure, also in the form of a command. */
+/** Matches messages that already contain advice, either after "; " or as an npm command. */
 const HAS_CURE = /; |: npm install /;
 
 function withCure(code: EngineErrorCode, message: string, cause: unknown): string {
@@ -77,7 +79,10 @@ function withCure(code: EngineErrorCode, message: string, cause: unknown): strin
   return `${message}; ${advice ?? CURES[code]}`;
 }
 
-/** A failed write does not say to which file, and so not which of several disks is full. */
+/**
+ * Prefixes a disk-full message with the file path. The system's message for a failed write has no
+ * path, so the user could not otherwise see which disk is full.
+ */
 function withFile(code: EngineErrorCode, message: string, file: string | undefined): string {
   if (code !== "ENGINE_NO_SPACE" || file === undefined || message.includes(file)) return message;
   return `${file}: ${message}`;
@@ -89,8 +94,8 @@ export class EngineError extends Error {
   readonly offset: number | undefined;
 
   /**
-   * A message without a cure after a "; " gets that of its errno, or else of the code. That of a
-   * full disk names `details.file`.
+   * If the message has no advice after a "; ", the advice for its errno, or else the default for
+   * the code, is appended. A disk-full message is prefixed with `details.file`.
    */
   constructor(code: EngineErrorCode, message: string, details: EngineErrorDetails = {}) {
     super(
@@ -104,7 +109,7 @@ export class EngineError extends Error {
   }
 }
 
-/** The error for damage, which always has the file and the offset. */
+/** Creates an ENGINE_CORRUPTION error, which always has the file and the offset. */
 export function corruption(file: string, offset: number, what: string): EngineError {
   const message =
     `${file} is damaged at offset ${offset}: ${what}; ` +
@@ -112,26 +117,27 @@ export function corruption(file: string, offset: number, what: string): EngineEr
   return new EngineError("ENGINE_CORRUPTION", message, { file, offset });
 }
 
-/** The error for an intact file in an unknown format. */
+/** Creates the error for an intact file in an unknown format. */
 export function unknownFormat(file: string, offset: number, format: number): EngineError {
   const message =
-    `${file} is in format ${format}, which this version does not know; ` +
-    "open it with the version of ringbench that wrote it";
+    `${file} has format ${format}, which this version does not support; open it with the ` +
+    "version of ringbench that wrote it";
   return new EngineError("ENGINE_WRONG_FOLDER", message, { file, offset });
 }
 
-/** The error of all writes after one with an unknown outcome. */
+/** Creates the error that all writes fail with after a write whose outcome is unknown. */
 export function readOnlyError(cause: EngineError): EngineError {
   return new EngineError(
     "ENGINE_READ_ONLY",
-    `no more writes after "${cause.message}"; close the engine and open it again`,
+    `the engine is read-only after the error "${cause.message}"; ` +
+      "close the engine and open it again",
     { cause, ...(cause.file === undefined ? {} : { file: cause.file }) },
   );
 }
 
 /**
  * Converts a failure of the file system to an EngineError: ENGINE_NO_SPACE for a full disk or
- * quota. An EngineError is returned unchanged; a failed assertion is thrown on.
+ * quota. An EngineError is returned unchanged; an AssertionError is rethrown.
  */
 export function ioError(cause: unknown, what: string, file?: string): EngineError {
   if (cause instanceof EngineError) return cause;
@@ -147,8 +153,8 @@ export function ioError(cause: unknown, what: string, file?: string): EngineErro
 }
 
 /**
- * Runs optional work, such as writing a hint at a close, and ignores a full or failing disk. Errors
- * about damage are still thrown.
+ * Runs optional work, such as writing a hint file on close, and ignores a full or failing disk.
+ * Corruption errors are still thrown.
  */
 export function ignoreIoErrors(run: () => void): void {
   try {

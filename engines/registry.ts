@@ -1,7 +1,7 @@
-// Finds engines by name: our own, the adapters, and users' modules.
+// Resolves engines by name: the built-in engines, the adapters for native stores, and user modules.
 //
-// Engines are loaded on demand, so that unused ones cost nothing, and missing optional packages
-// only matter when needed.
+// Engines are loaded on demand, so that unused ones cost nothing, and a missing optional package is
+// only an error for the engine that needs it.
 
 import { checkOptions } from "./check-options.ts";
 import { malformedDeclaration } from "./declarations.ts";
@@ -21,7 +21,7 @@ const OWN: Readonly<Record<string, () => Promise<EngineModule>>> = {
   sqlite: async () => (await import("./native/sqlite.ts")).sqliteModule,
 };
 
-/** The names that `loadEngine` accepts without a path, in the order of tables. */
+/** Returns the built-in engine names that `loadEngine` accepts, in the order used in reports. */
 export function engineNames(): readonly string[] {
   return Object.keys(OWN);
 }
@@ -32,13 +32,14 @@ export function engineNames(): readonly string[] {
  * module exports an EngineModule as `default` or as `engine`.
  *
  * Throws ENGINE_UNKNOWN when the name is unknown, or the module exports no EngineModule; and
- * ENGINE_UNAVAILABLE when it does not load, where `errorPosition` finds the position in its cause.
+ * ENGINE_UNAVAILABLE when the module fails to load. Pass the error's `cause` to `errorPosition` for
+ * the source location.
  */
 export async function loadEngine(nameOrPathOrPackage: string): Promise<EngineModule> {
   const own = Object.hasOwn(OWN, nameOrPathOrPackage) ? OWN[nameOrPathOrPackage] : undefined;
   if (own !== undefined) return loadOwn(nameOrPathOrPackage, own);
   const exports = await importUserModule(nameOrPathOrPackage, (cause, message) => {
-    const what = `engine ${nameOrPathOrPackage} does not load: ${message}`;
+    const what = `cannot load engine ${nameOrPathOrPackage}: ${message}`;
     return new EngineError("ENGINE_UNAVAILABLE", what, { cause });
   });
   if (exports === undefined) throw unknownEngine(nameOrPathOrPackage);
@@ -48,8 +49,9 @@ export async function loadEngine(nameOrPathOrPackage: string): Promise<EngineMod
 /**
  * Loads and opens an engine. Defaults: durability `os`, 32 MiB of cache, one write at a time.
  *
- * Throws ENGINE_UNSUPPORTED for a durability that the engine lacks, and ENGINE_OPTION for a missing
- * `dir`, an option of the wrong type, or a misspelled one. Other fields of `options` are allowed.
+ * Throws ENGINE_UNSUPPORTED for a durability that the engine does not support, and ENGINE_OPTION
+ * for a missing `dir`, an option of the wrong type, or a misspelled one. Other fields of `options`
+ * are allowed.
  */
 export async function openEngine(name: string, options: OpenEngineOptions): Promise<Engine> {
   const module = await loadEngine(name);
@@ -57,29 +59,32 @@ export async function openEngine(name: string, options: OpenEngineOptions): Prom
   if (!module.supports.durability.includes(durability)) {
     throw new EngineError(
       "ENGINE_UNSUPPORTED",
-      `engine ${module.name} cannot give durability ${durability}; ` +
-        `it gives ${module.supports.durability.join(", ")}`,
+      `engine ${module.name} does not support durability ${durability}; use one of: ` +
+        `${module.supports.durability.join(", ")}`,
     );
   }
   checkOptions(options);
   return module.open(completeOptions({ ...options, durability }));
 }
 
-/** lz4-napi has its native part in an optional package, which may be missing. */
+/**
+ * Loads a built-in engine. This can fail because the native binary of lz4-napi is in an optional
+ * package, which may be missing.
+ */
 async function loadOwn(name: string, load: () => Promise<EngineModule>): Promise<EngineModule> {
   try {
     return await load();
   } catch (cause) {
     throw new EngineError(
       "ENGINE_UNAVAILABLE",
-      `engine ${name} does not load: ${firstLine(cause)} ` +
-        "(were the packages installed with --omit=optional?)",
+      `cannot load engine ${name}: ${firstLine(cause)} (were the ` +
+        "packages installed with --omit=optional?)",
       { cause },
     );
   }
 }
 
-/** The abilities that every manifest must declare. */
+/** The capabilities that every engine module must declare in `supports`. */
 type Claim = Exclude<
   keyof Capabilities,
   "osOnceFlushed" | "weakSyncOn" | "compactsOnWrites" | "threads"
@@ -102,10 +107,12 @@ const CAPABILITY_TYPES: Readonly<Record<Claim, "boolean" | "number" | "object">>
   maxValueBytes: "number",
 };
 
-/** Throws ENGINE_UNKNOWN with the missing part, so that it is noticed before a run. */
+/**
+ * Validates a user's module before a run starts. Throws ENGINE_UNKNOWN, naming the invalid field.
+ */
 function checkModule(candidate: unknown, specifier: string): EngineModule {
   const refuse = (what: string): EngineError =>
-    new EngineError("ENGINE_UNKNOWN", `${specifier} exports no EngineModule: ${what}`);
+    new EngineError("ENGINE_UNKNOWN", `${specifier} does not export a valid EngineModule: ${what}`);
   if (typeof candidate !== "object" || candidate === null) {
     throw refuse("neither `engine` nor the default export is an object");
   }
@@ -130,8 +137,8 @@ function checkModule(candidate: unknown, specifier: string): EngineModule {
 
 function unknownEngine(name: string): EngineError {
   const names = engineNames().join(", ");
-  const known = `there are ${names}, or a path or package of your own`;
+  const known = `use one of ${names}, or the path or package name of your own engine`;
   const missing = missingFile(name);
   const why = missing === undefined ? `; ${known}` : `: ${missing}`;
-  return new EngineError("ENGINE_UNKNOWN", `no engine "${name}"${why}`);
+  return new EngineError("ENGINE_UNKNOWN", `unknown engine "${name}"${why}`);
 }

@@ -8,19 +8,25 @@ import assert from "node:assert";
 import type { ScanChunk, ScanOptions } from "./engine.ts";
 import { copyBytes } from "./storage/record.ts";
 
-/** The two bounds of a scan. If a side has two, the exclusive one is used. */
+/**
+ * The lower and upper bound of a scan. If both `gt` and `gte` (or `lt` and `lte`) are given, the
+ * exclusive bound is used.
+ */
 export interface ScanBounds {
   readonly lower: Uint8Array | undefined;
   readonly lowerInclusive: boolean;
   readonly upper: Uint8Array | undefined;
   readonly upperInclusive: boolean;
   readonly reverse: boolean;
-  /** -1 means all. */
+  /** The maximum number of records; -1 means no limit. */
   readonly limit: number;
   readonly keysOnly: boolean;
 }
 
-/** Copies the bounds, since the caller may reuse its buffers while a cursor is open (R2). */
+/**
+ * Copies the bounds, since the caller may reuse its buffers while a cursor is open (rule R2 in
+ * engine.ts).
+ */
 export function scanBounds(options: ScanOptions): ScanBounds {
   const limit = options.limit ?? -1;
   return {
@@ -39,11 +45,11 @@ function copied(bytes: Uint8Array | undefined): Uint8Array | undefined {
   return bytes === undefined ? undefined : new Uint8Array(bytes);
 }
 
-/** A chunk in one flat buffer. */
+/** A scan chunk that stores all its keys and values in one buffer. */
 export class FlatChunk implements ScanChunk {
   // Small at first, so that a seek that reads one record allocates little.
   #bytes = new Uint8Array(256);
-  /** Kept, as a view of it is made in half the time of `subarray`. */
+  /** Cached, because creating a view from the buffer takes half as long as `subarray`. */
   #memory = this.#bytes.buffer;
   #used = 0;
   #ends = new Uint32Array(2 * 8);
@@ -53,7 +59,7 @@ export class FlatChunk implements ScanChunk {
     return this.#count;
   }
 
-  /** The size of keys and values in the chunk. */
+  /** The total size of the keys and values in the chunk. */
   get byteLength(): number {
     return this.#used;
   }
@@ -69,12 +75,12 @@ export class FlatChunk implements ScanChunk {
 
   /** Removes the last record. */
   pop(): void {
-    assert(this.#count > 0, "a chunk without records has no last one");
+    assert(this.#count > 0, "cannot pop a record from an empty chunk");
     this.#count--;
     this.#used = this.#count === 0 ? 0 : this.#ends[this.#count * 2 - 1]!;
   }
 
-  /** Adds the key `bytes[keyStart..keyStart+keyLength)`, and a value likewise, without views. */
+  /** Appends a record whose key and value are given as byte ranges, which avoids creating views. */
   pushRange(
     keyBytes: Uint8Array,
     keyStart: number,
@@ -94,13 +100,13 @@ export class FlatChunk implements ScanChunk {
   }
 
   key(i: number): Uint8Array {
-    assert(i >= 0 && i < this.#count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.#count, "record index is out of range for the chunk");
     const start = i === 0 ? 0 : this.#ends[i * 2 - 1]!;
     return new Uint8Array(this.#memory, start, this.#ends[i * 2]! - start);
   }
 
   value(i: number): Uint8Array {
-    assert(i >= 0 && i < this.#count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.#count, "record index is out of range for the chunk");
     const start = this.#ends[i * 2]!;
     const end = this.#ends[i * 2 + 1]!;
     assert(start <= end, "I1: a value ends after it starts");

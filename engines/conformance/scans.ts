@@ -1,5 +1,6 @@
-// Cases of scans: every combination of bounds, direction, limit and keysOnly, compared with the
-// model; then cursors during writes, several open cursors, and cursors closed at any time.
+// Conformance cases for scans: every combination of bounds, direction, limit and keysOnly is
+// compared with the in-memory model. The cursor cases cover scans during writes, several open
+// cursors, and closing a cursor at any time. The rules (R1, R2) are defined in engines/engine.ts.
 
 import type { Cursor, Engine, ScanOptions } from "../engine.ts";
 import { awkwardKeys, bytesOf, type CaseRandom, encodeText, pattern } from "./bytes.ts";
@@ -20,7 +21,10 @@ const SIDES: readonly Side[] = ["none", "exclusive", "inclusive", "both"];
 const LIMITS: readonly (number | undefined)[] = [undefined, -1, 0, 1, 2, 7, 1000];
 const ROUNDS = 3;
 
-/** Selects a bound: an existing key, one next to it, or one beyond all keys. */
+/**
+ * Picks a random bound: an existing key, a neighbour of one, random bytes, or a bound outside all
+ * keys.
+ */
 function pickBound(random: CaseRandom, model: Model): Uint8Array {
   const kind = random.below(8);
   if (kind === 0) return bytesOf();
@@ -90,7 +94,7 @@ export const scansCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "scans: bytewise order, forwards and backwards, for every awkward key",
+    name: "scans: bytewise order, forwards and backwards, for every edge-case key",
     rule: "R1",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -145,7 +149,7 @@ export const scansCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "scans: bounds may be reused as soon as the call returned (R2)",
+    name: "scans: the caller may reuse the bound buffers as soon as the call returns",
     rule: "R2",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -194,7 +198,7 @@ export const scansCases: readonly ConformanceCase[] = [
 
 export const cursorsCases: readonly ConformanceCase[] = [
   {
-    name: "cursors: a cursor sees the state of the call, whatever is written later",
+    name: "cursors: a cursor sees the state at its creation, regardless of later writes",
     rule: "scan",
     needs: ["persistent", "scan", "scanIsolation"],
     async run(context) {
@@ -209,7 +213,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
         const expected = model.scan({ reverse });
         const cursor = engine.scan({ reverse });
         const actual: ModelRecord[] = [];
-        // Before the first chunk and between chunks, every third key is deleted, every third one
+        // Before the first chunk and between chunks, a third of the keys are deleted, a third are
         // overwritten, and new keys are inserted.
         for (let i = 0; i < 3000; i++) {
           const key = encodeText(`k${String(i).padStart(5, "0")}`);
@@ -237,7 +241,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "cursors: a cursor across writes still gives what nobody touched, in order",
+    name: "cursors: a scan during writes returns every unmodified key, in order",
     rule: "scan",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -256,16 +260,19 @@ export const cursorsCases: readonly ConformanceCase[] = [
       const untouched = new Set(seen.map((key) => new TextDecoder().decode(key)));
       for (let i = 0; i < 1999; i++) {
         const key = `k${String(i).padStart(5, "0")}`;
-        expect(untouched.has(key), () => `${key} was never written to, and the scan missed it`);
+        expect(
+          untouched.has(key),
+          () => `the scan missed ${key}, which was not modified during the scan`,
+        );
       }
       const model = new Model(seen.map((key) => ({ key, value: key })));
       const sorted = new Model();
       for (const key of seen) sorted.put(key, key);
-      expectRecords(model.records, sorted.records, () => "keys in order, each once");
+      expectRecords(model.records, sorted.records, () => "scanned keys must be sorted and unique");
     },
   },
   {
-    name: "cursors: several at once",
+    name: "cursors: several open cursors advance independently",
     rule: "scan",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -312,7 +319,10 @@ export const cursorsCases: readonly ConformanceCase[] = [
       await begun.close();
       const ended = engine.scan({ limit: 1 });
       while ((await ended.next()) !== undefined);
-      expect((await ended.next()) === undefined, () => "next after the end gave a chunk");
+      expect(
+        (await ended.next()) === undefined,
+        () => "next() returned a chunk after the end of the scan",
+      );
       await ended.close();
       await ended.close();
       for (let i = 0; i < 200; i++) {
@@ -325,9 +335,9 @@ export const cursorsCases: readonly ConformanceCase[] = [
   },
 ];
 
-// Shared by the cases: a store with awkward keys, and the comparison of a scan with the model.
+// Helpers for the cases above: filling a store, and comparing a scan with the model.
 
-/** Puts awkward keys and about a hundred ordinary ones into the engine and the model. */
+/** Writes edge-case keys and 120 ordinary keys to both the engine and a new model. */
 async function fill(context: CaseContext, engine: Engine): Promise<Model> {
   const model = new Model();
   const keys = awkwardKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
@@ -367,7 +377,7 @@ export async function compareScan(
   );
 }
 
-/** Copies of the records in the next chunk; none at the end. */
+/** Returns copies of the records in the next chunk, or an empty array at the end of the scan. */
 async function nextRecords(cursor: Cursor): Promise<ModelRecord[]> {
   const chunk = await cursor.next();
   const records: ModelRecord[] = [];

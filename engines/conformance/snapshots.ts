@@ -1,4 +1,4 @@
-// Cases of snapshots, which later writes must not change.
+// Conformance cases for snapshots: later writes must not change what a snapshot reads.
 
 import { WriteBatch } from "../batch.ts";
 import { encodeText, pattern } from "./bytes.ts";
@@ -36,14 +36,18 @@ export const snapshotsCases: readonly ConformanceCase[] = [
           `snapshot k${i}`,
         );
       }
-      expectBytes(await engine.get(encodeText("n0"), snapshot), undefined, "a key put later");
+      expectBytes(
+        await engine.get(encodeText("n0"), snapshot),
+        undefined,
+        "get of a key inserted after the snapshot",
+      );
       const many = await engine.getMany(
         [encodeText("n0"), encodeText("k1"), encodeText("k0")],
         snapshot,
       );
-      expectBytes(many[0], undefined, "getMany, a key put later");
-      expectBytes(many[1], pattern(1, 30), "getMany, a key deleted later");
-      expectBytes(many[2], pattern(0, 30), "getMany, a key changed later");
+      expectBytes(many[0], undefined, "getMany of a key inserted after the snapshot");
+      expectBytes(many[1], pattern(1, 30), "getMany of a key deleted after the snapshot");
+      expectBytes(many[2], pattern(0, 30), "getMany of a key overwritten after the snapshot");
       if (context.supports.scan) {
         for (const reverse of [false, true]) {
           const options = { reverse, gte: encodeText("k1"), lt: encodeText("o"), snapshot };
@@ -51,13 +55,13 @@ export const snapshotsCases: readonly ConformanceCase[] = [
           expectRecords(await collect(engine, options), expected, () => "scan of the snapshot");
         }
       }
-      await expectState(engine, model, "beside the snapshot");
+      await expectState(engine, model, "current state while the snapshot is open");
       snapshot.close();
       await expectState(engine, model, "after the snapshot was closed");
     },
   },
   {
-    name: "snapshots: several at once, closed in any order",
+    name: "snapshots: several can be open at once and closed in any order",
     rule: "snapshot",
     needs: ["persistent", "snapshot"],
     async run(context) {
@@ -77,7 +81,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
         expectBytes(await engine.get(key, snapshots[at]), pattern(at - 1, 25), `snapshot ${at}`);
         snapshots[at]!.close();
       }
-      expectBytes(await engine.get(key), pattern(7, 25), "now");
+      expectBytes(await engine.get(key), pattern(7, 25), "current value");
     },
   },
   {

@@ -1,4 +1,4 @@
-// Cases of `stats()` and of the events of an engine.
+// Conformance cases for `stats()` and for the events that an engine emits.
 
 import {
   DURABILITIES,
@@ -11,15 +11,18 @@ import { encodeText, pattern } from "./bytes.ts";
 import type { ConformanceCase } from "./case.ts";
 import { expect } from "./expect.ts";
 
-/** The type of each figure in EngineStats: one number, numbers by name, facts, or levels. */
+/**
+ * The expected type of each field of EngineStats. `breakdown` is an object of numbers by name,
+ * `info` a free-form object, `levels` an array of LSM levels, and `durability` a durability level.
+ */
 const WORDS: Readonly<
-  Record<keyof EngineStats, "number" | "parts" | "facts" | "levels" | "level">
+  Record<keyof EngineStats, "number" | "breakdown" | "info" | "levels" | "durability">
 > = {
   keys: "number",
   userBytesWritten: "number",
   userBytesRead: "number",
-  bytesWritten: "parts",
-  bytesRead: "parts",
+  bytesWritten: "breakdown",
+  bytesRead: "breakdown",
   writeAmplification: "number",
   readAmplification: "number",
   spaceAmplification: "number",
@@ -38,42 +41,52 @@ const WORDS: Readonly<
   deadBytes: "number",
   files: "number",
   diskBytes: "number",
-  memoryBytes: "parts",
+  memoryBytes: "breakdown",
   syncs: "number",
   writes: "number",
   mappedWrites: "number",
-  durability: "level",
-  recovery: "facts",
+  durability: "durability",
+  recovery: "info",
 };
 
 function expectNumber(name: string, value: unknown): void {
   expect(
     typeof value === "number" && Number.isFinite(value) && value >= 0,
-    () => `stats().${name} is ${String(value)}; a figure that is not known is absent`,
+    () =>
+      `stats().${name} must be a finite, non-negative number, got ${String(value)}; omit a ` +
+      "metric whose value is unknown",
   );
 }
 
-/** Expects that `stats` has only figures of the contract, with values of the right type. */
+/** Checks that `stats` has only the fields of EngineStats, with values of the right type. */
 function expectWords(stats: EngineStats): void {
   for (const [name, value] of Object.entries(stats)) {
     const kind = Object.hasOwn(WORDS, name) ? WORDS[name as keyof EngineStats] : undefined;
     expect(
       kind !== undefined,
-      () => `stats().${name} is no word of the contract; what belongs nowhere goes into recovery`,
+      () =>
+        `stats().${name} is not a field of EngineStats; report ` +
+        "engine-specific values under stats().recovery",
     );
     if (value === undefined) continue;
     if (kind === "number") expectNumber(name, value);
-    if (kind === "level") {
-      expect(DURABILITIES.includes(value), () => `stats().${name} is no level: ${String(value)}`);
+    if (kind === "durability") {
+      expect(
+        DURABILITIES.includes(value),
+        () => `stats().${name} must be a durability level, got ${String(value)}`,
+      );
     }
-    if (kind === "parts" || kind === "facts") {
-      expect(typeof value === "object" && value !== null, () => `stats().${name} is no object`);
+    if (kind === "breakdown" || kind === "info") {
+      expect(
+        typeof value === "object" && value !== null,
+        () => `stats().${name} must be an object`,
+      );
     }
-    if (kind === "parts") {
+    if (kind === "breakdown") {
       for (const [part, bytes] of Object.entries(value)) expectNumber(`${name}.${part}`, bytes);
     }
     if (kind === "levels") {
-      expect(Array.isArray(value), () => "stats().levels is no array");
+      expect(Array.isArray(value), () => "stats().levels must be an array");
       for (const [i, level] of (value as EngineStats["levels"])!.entries()) {
         expectNumber(`levels[${i}].files`, level.files);
         expectNumber(`levels[${i}].bytes`, level.bytes);
@@ -95,12 +108,12 @@ async function putAll(engine: Engine): Promise<number> {
   return bytes;
 }
 
-/** Expects that a counter, if present, is at least `least`. */
+/** Checks that a counter is either absent or at least `minimum`. */
 function expectAtLeast(stats: EngineStats, name: keyof EngineStats, least: number): void {
   const value = stats[name] as number | undefined;
   expect(
     value === undefined || value >= least,
-    () => `stats().${name} is ${value}, and should be at least ${least} by now, or absent`,
+    () => `stats().${name} must be at least ${least} at this point or be omitted, got ${value}`,
   );
 }
 
@@ -122,7 +135,7 @@ async function countersGrow(engine: Engine): Promise<void> {
   );
   expect(
     written.keys === undefined || written.keys === RECORDS,
-    () => `stats().keys is ${written.keys} with ${RECORDS} keys`,
+    () => `stats().keys is ${written.keys}, but the store has ${RECORDS} keys`,
   );
   expectAtLeast(written, "diskBytes", 1);
   expectAtLeast(written, "files", 1);
@@ -144,32 +157,41 @@ async function countersGrow(engine: Engine): Promise<void> {
 
 const KINDS: ReadonlySet<string> = new Set(["flush", "compaction", "merge", "snapshot", "stall"]);
 
-/** Expects one begin and one end of each event, with the same unique number. */
+/** Checks that each event has a unique id, and exactly one begin and one end. */
 function expectPaired(events: readonly EngineEvent[]): void {
   const open = new Map<number, EngineEvent>();
   const seen = new Set<number>();
   for (const event of events) {
     const { id, kind, phase } = event;
-    expect(KINDS.has(kind), () => `an event is a ${kind}, which is no kind of the contract`);
+    expect(
+      KINDS.has(kind),
+      () => `unknown event kind "${kind}"; see EngineEvent for the valid kinds`,
+    );
     if (event.bytes !== undefined) expectNumber(`event ${id}, bytes`, event.bytes);
     if (phase === "begin") {
-      expect(!seen.has(id), () => `two events began as number ${id}`);
+      expect(!seen.has(id), () => `two events began with the same id ${id}`);
       seen.add(id);
       open.set(id, event);
       continue;
     }
     const begun = open.get(id);
-    expect(begun !== undefined, () => `a ${kind} ended as number ${id}, which is not under way`);
+    expect(
+      begun !== undefined,
+      () => `${kind} event ${id} ended, but no event with this id is in progress`,
+    );
     expect(begun.kind === kind, () => `event ${id} began as ${begun.kind} and ended as ${kind}`);
     open.delete(id);
   }
   const [left] = open.values();
-  expect(left === undefined, () => `${left?.kind} ${left?.id} began, and had no end at close`);
+  expect(
+    left === undefined,
+    () => `${left?.kind} event ${left?.id} began, but had not ended when the engine was closed`,
+  );
 }
 
 export const statsCases: readonly ConformanceCase[] = [
   {
-    name: "stats: every word is of the contract, and holds numbers, at every level",
+    name: "stats: only known fields with valid values, at every durability level",
     rule: "stats",
     needs: ["persistent"],
     async run(context) {
@@ -188,7 +210,7 @@ export const statsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "stats: counters grow with what is done, and say nothing rather than 0",
+    name: "stats: counters grow with the work done, and unknown values are omitted, not 0",
     rule: "stats",
     needs: ["persistent"],
     async run(context) {
@@ -196,7 +218,7 @@ export const statsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "events: each begins and ends once, and none is under way after close",
+    name: "events: each event begins and ends once, and all have ended after close",
     rule: "onEvent",
     needs: ["persistent"],
     async run(context) {

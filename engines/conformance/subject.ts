@@ -1,5 +1,6 @@
-// What `conform` tests: an engine, or a compaction policy of `lsm`. Both have facts and cases, and
-// the processes that run the cases, and supervise that, need to know no more.
+// The subject of a `ringbench conform` run: an engine, or a compaction policy for `lsm`. Both are
+// described by metadata and a list of cases, so the process that runs the cases and its supervisor
+// can treat them alike.
 
 import type { EngineModule } from "../engine.ts";
 import { EngineError } from "../errors.ts";
@@ -13,36 +14,39 @@ import { CaseContext, type ConformanceOptions, RULES } from "./case.ts";
 import { engineErrorCode } from "./expect.ts";
 import { conformanceCases, judgedCase, type Outcome, runConformanceCase } from "./suite.ts";
 
-/** The facts that a report shows. */
+/** The metadata of the subject that a report shows. */
 export interface SubjectFacts {
   /** The name of the engine; `lsm` for a policy. */
   readonly name: string;
   readonly version: string;
   readonly description: string;
   readonly supports: EngineModule["supports"];
-  /** The name of the compaction policy, if it is one. */
+  /** The name of the compaction policy; absent if the subject is an engine. */
   readonly policy?: string;
 }
 
-/** A case without its code, so that another process can name it. */
+/** The description of a case without its code, which can be sent to another process. */
 export interface ListedCase {
   readonly name: string;
   readonly rule: string;
-  /** The rule in words. */
+  /** The text of the rule. */
   readonly ruleText: string;
-  /** The abilities in the manifest that it tests. */
+  /** The capabilities declared in `supports` that the case tests. */
   readonly claims: readonly string[];
 }
 
 export interface Subject {
   readonly facts: SubjectFacts;
-  /** In the order in which they run. */
+  /** The cases, in the order in which they run. */
   readonly cases: readonly ListedCase[];
-  /** Runs the case of this name. Never throws. */
+  /** Runs the case with this name. Never throws. */
   run(name: string): Promise<Outcome>;
 }
 
-/** Loads what the module exports. Throws EngineError if that is neither. */
+/**
+ * Loads the engine or compaction policy that the module exports. Throws EngineError if it exports
+ * neither.
+ */
 export async function loadSubject(
   specifier: string,
   options: ConformanceOptions,
@@ -54,7 +58,7 @@ export async function loadSubject(
 async function isPolicy(specifier: string): Promise<boolean> {
   if (knownPolicy(specifier) !== undefined) return true;
   const exports = await importUserModule(specifier, (cause, message) => {
-    const what = `${specifier} does not load: ${message}`;
+    const what = `cannot load ${specifier}: ${message}`;
     return new EngineError("ENGINE_UNAVAILABLE", what, { cause });
   });
   if (exports === undefined || exports.engine !== undefined) return false;
@@ -62,8 +66,8 @@ async function isPolicy(specifier: string): Promise<boolean> {
   if (exports.policy === undefined && whole === undefined) {
     throw new EngineError(
       "ENGINE_UNKNOWN",
-      `${specifier} exports neither an EngineModule as \`engine\`, nor a CompactionPolicy as ` +
-        "`policy`",
+      `${specifier} exports neither an EngineModule as \`engine\` ` +
+        "nor a CompactionPolicy as `policy`",
     );
   }
   return exports.policy !== undefined || typeof whole?.plan === "function";
@@ -83,7 +87,7 @@ async function loadPolicySubject(specifier: string, { seed = 1 }: ConformanceOpt
   };
 }
 
-/** Opens the engine once to detect a missing package. */
+/** Loads the engine, and opens it once to detect a missing native package. */
 async function loadEngineSubject(specifier: string, options: ConformanceOptions): Promise<Subject> {
   const module = await loadEngine(specifier);
   await probe(module, options);

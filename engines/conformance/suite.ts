@@ -1,7 +1,8 @@
-// The conformance suite for all engines: ours, the adapters, and those of users.
+// The conformance suite for all engines: the built-in engines, the adapters for native stores, and
+// user-written engines.
 //
-// Each case that applies according to the manifest runs on its own folders, and has one result. The
-// suite does not depend on a test framework.
+// A case applies if the engine declares the required capabilities in `supports`. Each case runs in
+// its own folders and yields one result. The suite does not depend on a test framework.
 
 import type { EngineModule } from "../engine.ts";
 import { basicsCases } from "./basics.ts";
@@ -39,11 +40,16 @@ interface JudgedCase {
   readonly name: string;
   /** The rule of the contract that the case tests, as a key of `RULES`. */
   readonly rule: Rule;
-  /** The abilities in the manifest that it tests: "scanIsolation", "durability sync". */
+  /**
+   * The declared capabilities that the case tests, such as "scanIsolation" or "durability sync".
+   */
   readonly claims: readonly string[];
 }
 
-/** `not-applicable`: the engine does not support it, or it cannot be observed from outside. */
+/**
+ * `not-applicable` means that the engine does not support the feature, or that the behaviour cannot
+ * be observed from outside.
+ */
 export type Outcome =
   | { readonly outcome: "passed" }
   | { readonly outcome: "failed"; readonly message: string }
@@ -58,11 +64,11 @@ export interface ConformanceReport {
   readonly passed: number;
   readonly failed: number;
   readonly notApplicable: number;
-  /** In the order of the suite. */
+  /** The results, in the order in which the cases ran. */
   readonly results: readonly ConformanceResult[];
 }
 
-/** All cases in the order in which they run, simple ones first. */
+/** Returns all cases in the order in which they run, simple cases first. */
 export function conformanceCases(): readonly ConformanceCase[] {
   return [
     ...errorsCases,
@@ -86,7 +92,7 @@ export function conformanceCases(): readonly ConformanceCase[] {
   ];
 }
 
-/** The part of a result that does not depend on its outcome. */
+/** Returns the part of a result that does not depend on its outcome. */
 export function judgedCase(one: ConformanceCase): JudgedCase {
   return { name: one.name, rule: one.rule, claims: claimsOf(one) };
 }

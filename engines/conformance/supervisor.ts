@@ -1,5 +1,6 @@
-// Runs the cases of a module in a child process, with a deadline for each. If the module hangs,
-// crashes or ends the process, the case fails, and the next one runs in a new process.
+// Runs the conformance cases for a module in a child process (case-server.ts), with a deadline for
+// each case. If the module hangs, crashes or exits the process, the case fails, and the next case
+// runs in a new process.
 
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 import type { ServerLine } from "./case-server.ts";
@@ -9,22 +10,23 @@ import type { ListedCase, SubjectFacts } from "./subject.ts";
 import type { Outcome } from "./suite.ts";
 
 /**
- * After this many hanging cases the run stops, as it would otherwise take hours. Those of a policy
- * call the same function for the same trees.
+ * The remaining cases are skipped after this many cases have hung, since the run could otherwise
+ * take hours. One hang is enough for a compaction policy, because all its cases call the same
+ * function on the same LSM trees.
  */
 const HANGS_MAX = { engine: 3, policy: 1 };
 
 export interface SuperviseOptions {
-  /** A name, a path or a package, as for the registry. */
+  /** An engine name, a path or a package name, as accepted by `loadEngine`. */
   readonly specifier: string;
   /** An empty folder for the data of all cases. The caller removes it. */
   readonly tempDir: string;
   readonly seed: number;
   /** The maximum duration of a case. */
   readonly deadlineMs: number;
-  /** Aborts the running case, so that the report is partial. */
+  /** Aborts the running case; the report is then partial. */
   readonly signal: AbortSignal;
-  /** Returns those of all cases that are to run. */
+  /** Called once the module is loaded. Returns the subset of `cases` to run. */
   onLoaded(facts: SubjectFacts, cases: readonly ListedCase[]): readonly ListedCase[];
   onBegin(name: string): void;
   onResult(result: SupervisedResult): void;
@@ -39,7 +41,7 @@ export interface SupervisedReport {
   readonly partial: boolean;
 }
 
-/** Throws EngineError when the engine does not load: ENGINE_UNKNOWN, ENGINE_UNAVAILABLE. */
+/** Throws EngineError (ENGINE_UNKNOWN or ENGINE_UNAVAILABLE) if the engine cannot be loaded. */
 export async function superviseConformance(options: SuperviseOptions): Promise<SupervisedReport> {
   const results: SupervisedResult[] = [];
   let server: Child | undefined;
@@ -60,7 +62,11 @@ export async function superviseConformance(options: SuperviseOptions): Promise<S
         if (hangs < hangsMax) {
           server ??= (await startServer(options)).child;
           outcome = await ask(server, one.name, options.deadlineMs);
-        } else outcome = { outcome: "not-applicable", reason: "not run, since others hang" };
+        } else
+          outcome = {
+            outcome: "not-applicable",
+            reason: "skipped because of hangs in earlier cases",
+          };
       } catch (error) {
         if (!(error instanceof ConformanceFailure)) throw error;
         await server?.kill();
@@ -105,16 +111,22 @@ async function startServer(
 }
 
 function unavailable(specifier: string, why: string, details: { cause?: Error } = {}): EngineError {
-  const message = `engine ${specifier} does not load: ${why}`;
+  const message = `cannot load engine ${specifier}: ${why}`;
   return new EngineError("ENGINE_UNAVAILABLE", message, details);
 }
 
-/** An error of another process, with its position in front of the stack, as Node prints it. */
+/**
+ * Recreates an error from the child process. Its source position precedes the message in `stack`,
+ * as Node prints it.
+ */
 function errorAt(position: string, message: string): Error {
   return Object.assign(new Error(message), { stack: `${position}\n${message}` });
 }
 
-/** The outcome of one case. Throws ConformanceFailure when the process does not return one. */
+/**
+ * Runs one case in the child process. Throws ConformanceFailure if the process does not return an
+ * outcome.
+ */
 async function ask(server: Child, name: string, deadlineMs: number): Promise<Outcome> {
   server.tell(name);
   let line = parse(await server.nextLine(deadlineMs));
@@ -123,7 +135,11 @@ async function ask(server: Child, name: string, deadlineMs: number): Promise<Out
     line = parse(await server.nextLine(deadlineMs));
   }
   if (line.kind === "result") return line.outcome;
-  throw new ConformanceFailure(line.kind === "crashed" ? line.message : `it said ${line.kind}`);
+  throw new ConformanceFailure(
+    line.kind === "crashed"
+      ? line.message
+      : `unexpected message "${line.kind}" from the child process`,
+  );
 }
 
 function parse(line: string): ServerLine {

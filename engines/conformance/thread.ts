@@ -1,4 +1,5 @@
-// The other thread of the suite: it attaches to an engine, and does what it is told.
+// The worker thread for the cases in threads.ts. It attaches to an open engine, and executes the
+// requests that the main thread sends.
 
 import assert from "node:assert";
 import { parentPort, workerData } from "node:worker_threads";
@@ -13,7 +14,7 @@ import { answerToOwnName } from "./own-name.ts";
 export interface ThreadData {
   readonly specifier: string;
   readonly handle: EngineHandle;
-  /** Its first number is set to 1 to end a loop. */
+  /** The main thread sets element 0 to 1 to stop a `watch` or `write` loop. */
   readonly stop: Int32Array<SharedArrayBuffer>;
 }
 
@@ -21,20 +22,23 @@ export type ThreadOrder =
   | { readonly kind: "get"; readonly key: string }
   | { readonly kind: "put"; readonly key: string; readonly value: string }
   | { readonly kind: "batch"; readonly keys: readonly string[]; readonly value: string }
-  /** Reads both keys in turn until it is stopped. The second must never be older than the first. */
+  /**
+   * Reads the two keys alternately until stopped. The value of the second key must never be older
+   * than that of the first.
+   */
   | { readonly kind: "watch"; readonly keys: readonly [string, string] }
-  /** Puts numbers under the key until it is stopped. */
+  /** Writes increasing numbers to the key until stopped. */
   | { readonly kind: "write"; readonly key: string }
-  /** Opens a snapshot, or reads a key in it. */
+  /** `snapshot` opens a snapshot, and `past` reads a key from that snapshot. */
   | { readonly kind: "snapshot" }
   | { readonly kind: "past"; readonly key: string }
   | { readonly kind: "close" };
 
-/** The result of an order as text, or the code of its error. */
+/** The result of a request as a string, or the code of its error. */
 export type ThreadAnswer = { readonly text: string | undefined } | { readonly code: string };
 
 const port = parentPort;
-assert(port !== null, "this file is the entry of a worker thread");
+assert(port !== null, "this file must run as a worker thread");
 const { specifier, handle, stop } = workerData as ThreadData;
 
 answerToOwnName();
@@ -71,7 +75,8 @@ async function follow(attached: Engine, order: ThreadOrder): Promise<string | un
       while (Atomics.load(stop, 0) === 0) {
         await attached.put(encodeText(order.key), encodeText(String(++written)));
         if (written === 1) port!.postMessage({ text: "writing" } satisfies ThreadAnswer);
-        // The owner that closes waits for the end of this turn.
+        // Yield regularly: closing the engine in the main thread waits for the current event-loop
+        // tick of this thread to end.
         if (written % 16 === 0) await turn();
       }
       return String(written);
@@ -98,7 +103,10 @@ async function read(
   return value === undefined ? undefined : Buffer.from(value).toString();
 }
 
-/** Returns what was wrong, or "ok" with the number of changes seen and the last value. */
+/**
+ * Reads until stopped. Returns a description of the first violation, or else "ok N, then V" with
+ * the number of changes seen and the last value.
+ */
 async function watch(
   attached: Engine,
   [first, second]: readonly [string, string],
@@ -108,15 +116,20 @@ async function watch(
   for (let reads = 0; Atomics.load(stop, 0) === 0; reads++) {
     const a = Number(await read(attached, first));
     const b = Number(await read(attached, second));
-    if (b < a) return `${first} was ${a}, and ${second} then ${b}`;
+    if (b < a) return `read ${first} = ${a}, and then the older value ${second} = ${b}`;
     const both = await attached.getMany([encodeText(first), encodeText(second)]);
     const [one, other] = both.map((value) => Buffer.from(value!).toString());
-    if (one !== other) return `getMany gave ${one} and ${other} of one batch`;
-    if (a < last) return `${first} was ${last}, and then ${a}`;
+    if (one !== other)
+      return (
+        `getMany returned different values, ${one} and ${other}, ` +
+        "for two keys written in one batch"
+      );
+    if (a < last) return `${first} went backwards from ${last} to ${a}`;
     if (a > last) changes++;
     last = a;
     if (reads === 0) port!.postMessage({ text: "watching" } satisfies ThreadAnswer);
-    // A read sees the writes before its turn (R9), so there must be turns.
+    // A read is only guaranteed to see writes acknowledged before the current event-loop tick (rule
+    // R9 in engines/engine.ts), so yield regularly.
     if (reads % 16 === 0) await turn();
   }
   return `ok ${changes}, then ${await read(attached, second)}`;

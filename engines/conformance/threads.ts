@@ -1,4 +1,4 @@
-// Cases with several threads on one engine.
+// Conformance cases for one engine shared by several threads (rule R9 in engines/engine.ts).
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -15,7 +15,7 @@ const THREAD = workerEntry(
   new URL(import.meta.url.endsWith(".ts") ? "./thread.ts" : "./thread.js", import.meta.url),
 );
 
-/** Batches that are written while another thread reads. */
+/** The number of batches that are written while another thread reads. */
 const BATCHES = 2000;
 
 class OtherThread {
@@ -28,7 +28,8 @@ class OtherThread {
     const { specifier } = context.options;
     const handle = engine.share!();
     const workerData: ThreadData = { specifier: specifier!, handle, stop: this.#stop };
-    // Else Node would close files that other threads still read.
+    // Without `trackUnmanagedFds: false`, Node would close the worker's files when it exits,
+    // although other threads still read them.
     this.#worker = new Worker(THREAD, { workerData, trackUnmanagedFds: false });
     const hear = (answer: ThreadAnswer) => {
       this.#answers.push(answer);
@@ -41,7 +42,10 @@ class OtherThread {
 
   static async on(context: CaseContext, engine: Engine): Promise<OtherThread> {
     const thread = new OtherThread(context, engine);
-    expect((await thread.answer()) === "open", () => "attach does not answer as it should");
+    expect(
+      (await thread.answer()) === "open",
+      () => "the worker thread could not attach to the engine",
+    );
     return thread;
   }
 
@@ -49,7 +53,7 @@ class OtherThread {
     this.#worker.postMessage(order);
   }
 
-  /** The next answer: a text, or the code of an error. */
+  /** Waits for the next response, and returns its text or its error code. */
   async answer(): Promise<string | undefined> {
     while (this.#answers.length === 0) {
       await new Promise<void>((resolve) => {
@@ -69,7 +73,7 @@ class OtherThread {
     Atomics.store(this.#stop, 0, 1);
   }
 
-  /** Ends the thread wherever it is. */
+  /** Terminates the thread immediately, even in the middle of an operation. */
   async end(): Promise<void> {
     await this.#worker.terminate();
   }
@@ -85,7 +89,7 @@ async function putText(engine: Engine, key: string, value: string): Promise<void
   await engine.put(encodeText(key), encodeText(value));
 }
 
-/** Both keys get the number, in one batch. */
+/** Writes `n` to the keys "a" and "b" in one batch. */
 function putBoth(engine: Engine, n: number) {
   const batch = new WriteBatch();
   for (const key of ["a", "b"]) batch.put(encodeText(key), encodeText(`${n}`));
@@ -94,34 +98,45 @@ function putBoth(engine: Engine, n: number) {
 
 export const threadsCases: readonly ConformanceCase[] = [
   {
-    name: "threads: each sees what another has written",
+    name: "threads: each thread sees the writes of the other threads",
     rule: "R9",
     needs: ["threads", "persistent"],
     async run(context) {
       const engine = await context.open();
       await putText(engine, "before", "1");
       const thread = await OtherThread.on(context, engine);
-      expect((await thread.ask({ kind: "get", key: "before" })) === "1", () => "a write before");
+      expect(
+        (await thread.ask({ kind: "get", key: "before" })) === "1",
+        () => "the worker thread does not see a write made before it attached",
+      );
       for (let i = 0; i < 100; i++) {
         await putText(engine, "here", `${i}`);
         const there = await thread.ask({ kind: "get", key: "here" });
-        expect(there === `${i}`, () => `the other thread reads ${there} after ${i} was written`);
+        expect(there === `${i}`, () => `the worker thread read ${there} after ${i} was written`);
         await thread.ask({ kind: "put", key: "there", value: `${i}` });
         expectBytes(
           await engine.get(encodeText("there")),
           encodeText(`${i}`),
-          "a write from there",
+          "a put by the worker thread",
         );
       }
       await thread.ask({ kind: "batch", keys: ["x", "y"], value: "both" });
-      expectBytes(await engine.get(encodeText("y")), encodeText("both"), "a batch from there");
+      expectBytes(
+        await engine.get(encodeText("y")),
+        encodeText("both"),
+        "a batch by the worker thread",
+      );
       await thread.close();
-      expectBytes(await engine.get(encodeText("x")), encodeText("both"), "after it has detached");
+      expectBytes(
+        await engine.get(encodeText("x")),
+        encodeText("both"),
+        "after the worker thread detached",
+      );
       await putText(engine, "after", "1");
     },
   },
   {
-    name: "threads: reads beside writes see batches whole, and never go back",
+    name: "threads: concurrent reads see batches atomically, and never go backwards",
     rule: "R9",
     needs: ["threads", "persistent", "atomicBatch"],
     async run(context) {
@@ -136,12 +151,12 @@ export const threadsCases: readonly ConformanceCase[] = [
       thread.stop();
       const seen = await thread.answer();
       const isFine = /^ok \d+, then (\d+)$/.exec(seen ?? "")?.[1] === String(BATCHES);
-      expect(isFine, () => `beside ${BATCHES} batches: ${seen}`);
+      expect(isFine, () => `reading concurrently with ${BATCHES} batches: ${seen}`);
       await thread.close();
     },
   },
   {
-    name: "threads: a snapshot stays what it was",
+    name: "threads: a snapshot is not affected by later writes",
     rule: "R9",
     needs: ["threads", "persistent", "snapshot"],
     async run(context) {
@@ -152,12 +167,15 @@ export const threadsCases: readonly ConformanceCase[] = [
       await putText(engine, "key", "new");
       await thread.ask({ kind: "put", key: "key", value: "newer" });
       const past = await thread.ask({ kind: "past", key: "key" });
-      expect(past === "old", () => `the snapshot has ${past} after later writes`);
+      expect(
+        past === "old",
+        () => `the snapshot returned ${past} instead of "old" after later writes`,
+      );
       await thread.close();
     },
   },
   {
-    name: "threads: one that ends while it reads or writes harms nobody",
+    name: "threads: terminating a reader or writer does not affect other threads",
     rule: "R9",
     needs: ["threads", "persistent"],
     async run(context) {
@@ -179,7 +197,7 @@ export const threadsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "threads: close waits for the others, whose later calls are refused",
+    name: "threads: close waits for other threads, and their later calls are rejected",
     rule: "R9",
     needs: ["threads"],
     async run(context) {
@@ -191,18 +209,24 @@ export const threadsCases: readonly ConformanceCase[] = [
       const handle = engine.share!();
       await engine.close();
       const written = await writer.answer();
-      expect(written === "ENGINE_CLOSED", () => `a writer at close: ${written}`);
+      expect(
+        written === "ENGINE_CLOSED",
+        () => `expected ENGINE_CLOSED for a thread that was writing during close, got ${written}`,
+      );
       for (const order of [
         { kind: "get", key: "a" },
         { kind: "put", key: "a", value: "2" },
       ] as const) {
         const answer = await thread.ask(order);
-        expect(answer === "ENGINE_CLOSED", () => `${order.kind} after close: ${answer}`);
+        expect(
+          answer === "ENGINE_CLOSED",
+          () => `expected ENGINE_CLOSED for ${order.kind} after close, got ${answer}`,
+        );
       }
       await expectCode(
         "ENGINE_OPTION",
         () => context.module.attach!(handle),
-        "attach, same thread",
+        "attach in the thread that opened the engine",
       );
     },
   },

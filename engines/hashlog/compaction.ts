@@ -2,19 +2,18 @@
 // scans read the files sequentially.
 //
 // Steps:
-//  1. The victims are all segments that are sealed at the time of the call.
+//  1. The victims (input segments) are all segments that are sealed at the time of the call.
 //  2. Keys are visited in order; their records in victims are read, verified and copied.
-//  3. A full output is synced and added to the manifest, beside the victims, and the index entries
-//     of its keys are moved to it. A crash here leaves duplicate records with the same sequence,
-//     which is harmless.
+//  3. A full output is synced and added to the manifest, in addition to the victims, and the index
+//     entries of its keys are moved to it. A crash here leaves duplicate records with the same
+//     sequence number, which is harmless.
 //  4. At the end nothing points into a victim, and the manifest drops all of them at once. Their
-//     tombstones can go too, because the records that they delete were also in victims.
+//     tombstones can be dropped too, because the records that they delete were also in victims.
 //
-// Other work runs between steps of a quarter of a megabyte. Until step 4 the disk holds both
-// copies.
+// Other work runs between increments of 256 KiB. Until step 4 the disk holds both copies.
 //
 // Invariants:
-//  I1. During a step no write can be rolled back, so skipped records stay dead.
+//  I1. During an increment no write can be rolled back, so skipped records stay dead.
 
 import assert from "node:assert";
 import { EngineError, ioError } from "../errors.ts";
@@ -27,6 +26,7 @@ import type { Segment } from "./segments.ts";
 const STEP_BYTES = 256 * 1024;
 const STEP_KEYS = 1024;
 const STEP_MOVES = 4096;
+/** A selected record takes four 32-bit words: key id, segment slot, offset and value length. */
 const PICK_WORDS = 4;
 
 export interface CompactionParts {
@@ -34,21 +34,22 @@ export interface CompactionParts {
   readonly order: OrderedIndex;
   readonly reader: RunReader;
   readonly segmentSizeBytes: number;
-  /** The number of the event that reports this compaction. */
+  /** The id of the EngineEvent that reports this compaction. */
   readonly event: number;
   /** Throws when the engine is closed. */
   readonly assertOpen: () => void;
 }
 
 /**
- * Does nothing when the store is already in order. Throws EngineError; then no record is lost, and
- * moved records stay in their new place.
+ * Does nothing if the store has no dead records and is already in key order. If it throws
+ * EngineError, no record is lost, and the records that were already moved stay at their new
+ * location.
  */
 export async function compactInOrder(parts: CompactionParts): Promise<void> {
   const { store, order, reader, event } = parts;
   if (isInOrder(store, order)) return;
   const { onEvent } = store.options;
-  onEvent({ kind: "merge", phase: "begin", id: event, detail: "all, in key order" });
+  onEvent({ kind: "merge", phase: "begin", id: event, detail: "all segments, in key order" });
   let bytes = 0;
   try {
     bytes = await rewrite(parts);
@@ -121,7 +122,7 @@ function isInOrder(store: MergedStore, order: OrderedIndex): boolean {
   return true;
 }
 
-/** Step 2: visits the keys in order, even when others are inserted meanwhile. */
+/** Implements step 2: visits the keys in order, even if other keys are inserted meanwhile. */
 class Walk {
   readonly #parts: CompactionParts;
   readonly #isVictim = new Set<number>();
@@ -138,7 +139,7 @@ class Walk {
     this.#changesSeen = parts.order.changes;
   }
 
-  /** Finds the next records in victims. False at the end of the keys. */
+  /** Selects the next records that are stored in victims. Returns false after the last key. */
   pick(): boolean {
     const { store, order } = this.#parts;
     settle(store);
@@ -165,7 +166,7 @@ class Walk {
     return true;
   }
 
-  /** Copies the picked records, if any, to the given or a new output. */
+  /** Copies the selected records, if any, to the given output or to a new one. */
   copy(given: MergeOutput | undefined): MergeOutput | undefined {
     const { store, reader } = this.#parts;
     if (this.#count === 0) return given;
@@ -190,10 +191,10 @@ class Walk {
 /** Completes pending writes, or rolls them back, before a step (I1). */
 function settle({ versions, writer }: MergedStore): void {
   if (versions.hasUndo) writer.writeAll();
-  assert(!versions.hasUndo, "I1: nothing is left to undo");
+  assert(!versions.hasUndo, "I1: a write can still be rolled back");
 }
 
-/** Step 3 for one output. */
+/** Step 3: syncs one output, adds it to the manifest, and updates the index. */
 async function finishOutput(
   { store, assertOpen }: CompactionParts,
   output: MergeOutput,
@@ -219,17 +220,17 @@ async function finishOutput(
   }
 }
 
-/** Step 4 for all victims. */
+/** Step 4: removes all victims from the manifest. */
 function dropVictims(store: MergedStore, victims: readonly Segment[]): void {
   for (const victim of victims) {
-    assert(victim.liveBytes === 0, "every live record of a victim was moved");
+    assert(victim.liveBytes === 0, "a compacted segment still has live records");
   }
   if (victims.length === 0) return;
   store.changeManifest(() => store.table.replace(victims, []));
   store.dropped(victims);
 }
 
-/** Lets other work run: an asynchronous read takes as long as the event loop needs. */
+/** Returns a function that yields to the event loop, by means of an asynchronous one-byte read. */
 function pauser(store: MergedStore): () => Promise<unknown> {
   const byte = new Uint8Array(1);
   return () => store.active().file.read(byte, 0, 1, 0);

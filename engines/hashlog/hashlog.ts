@@ -1,14 +1,15 @@
 // The hash log keeps values in append-only segments, and keys with the positions of their values in
 // memory (after Bitcask: Sheehy and Smith, 2010). A put is one append, a get one read.
 //
-// LoggedEngine (storage/logged-engine.ts) has the steps of a `put`. This class adds `roll`, which
+// LoggedEngine (storage/logged-engine.ts) implements the write path. This class adds `roll`, which
 // begins a new segment when one is full, and the statistics of each segment. Merges, which reclaim
 // dead space, run as part of writes (merger.ts).
 //
 // Invariants:
-//  I1. A live key's words are (slot of the segment, offset of its record, length of its value).
+//  I1. The index entry of a live key is three 32-bit words: a = slot of the segment, b = offset of
+//      the record, c = length of the value.
 //  I2. The active segment is the last of the table, and the only one that is written to.
-//  I3. liveBytes of a segment is the sum of the records that words point at.
+//  I3. liveBytes of a segment is the total size of its records that index entries point to.
 //  I4. `roll` may renumber the index, which invalidates earlier ids.
 
 import assert from "node:assert";
@@ -65,11 +66,15 @@ export const hashlogModule: EngineModule = {
     if (!settings.autoMerge && Object.hasOwn(options.settings, "spacePercentMax")) {
       throw new EngineError(
         "ENGINE_OPTION",
-        "setting spacePercentMax bounds what autoMerge leaves, and autoMerge is false; drop one",
+        "setting spacePercentMax has no effect when autoMerge is " +
+          "false; remove one of the two settings",
       );
     }
     if (!CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError("ENGINE_UNSUPPORTED", `hashlog has no level ${options.durability}`);
+      throw new EngineError(
+        "ENGINE_UNSUPPORTED",
+        `hashlog does not support durability ${options.durability}`,
+      );
     }
     const { fileSystem, dir, errorIfMissing } = options;
     const lock = claimFolder(fileSystem, dir, HASHLOG_IDENTITY, errorIfMissing);
@@ -146,7 +151,10 @@ class HashLog extends LoggedEngine {
     this.writer.switchTo(this.#active.id, this.#active.file, this.#active.sizeBytes);
   }
 
-  /** Returns the last segment if it has space and the same durability; else a new one. */
+  /**
+   * Returns the last segment if it is less than half full and has the same durability level;
+   * otherwise creates a new segment.
+   */
   #openActive(lastDurability: Durability | undefined): Segment {
     const last = this.#segments.listed.at(-1);
     const isRoomy = last !== undefined && last.sizeBytes * 2 < this.#limitBytes;
@@ -191,7 +199,7 @@ class HashLog extends LoggedEngine {
     this.#active.tombstoneBytes += this.#addHint(RecordKind.delete, id, 0, offset);
   }
 
-  /** Returns the length of the record. */
+  /** Adds the record to the hint file of the active segment. Returns the length of the record. */
   #addHint(kind: RecordKind, id: number, valueLength: number, offset: number): number {
     const { entries } = this.versions.index;
     const page = entries.keyPage(id);
@@ -221,7 +229,7 @@ class HashLog extends LoggedEngine {
     return this.#reader.value(id, a, b, c);
   }
 
-  /** Used for scans of keys only; scans with values have a batch reader. */
+  /** Used only for keys-only scans; scans with values use a batch reader. */
   protected readonly readRecord = (chunk: FlatChunk, id: number): void => {
     const { entries } = this.versions.index;
     const keyLength = entries.keyLength(id);
@@ -369,7 +377,10 @@ class HashLog extends LoggedEngine {
     }
   }
 
-  /** At a clean close, writes all hints, and the file with all live records and file sizes. */
+  /**
+   * On a clean close, publishes all hint files, and writes live.hint and a manifest with the final
+   * file sizes.
+   */
   #nameHints(): void {
     const { fileSystem, dir } = this.options;
     this.#active.sizeBytes = this.writer.endOffset;
@@ -380,6 +391,7 @@ class HashLog extends LoggedEngine {
     ignoreIoErrors(() => this.#segments.writeManifest(true));
   }
 
+  /** Runs the merge steps that are due for the bytes written since the last call. */
   #pay(): void {
     this.#hints.publish();
     this.#limitBytes = segmentLimitBytes(this.#segments.liveBytes, this.#settings.segmentSizeBytes);
@@ -410,6 +422,9 @@ class HashLog extends LoggedEngine {
     this.writer.switchTo(next.id, next.file, next.sizeBytes);
     this.#hints.seal(full, this.sequence);
     this.#hints.begin(next);
-    assert(this.writer.fileId === next.id, "I2: the log goes on in the active segment");
+    assert(
+      this.writer.fileId === next.id,
+      "I2: the log writer is not writing to the active segment",
+    );
   }
 }

@@ -1,11 +1,12 @@
-// Writes the hints of this process's segments. One grows with the active segment; those of sealed
-// segments get their final names when their segment is synced.
+// Manages the hint files (hint.ts) of the segments that this process writes. The hint of the active
+// segment grows with it under a temporary name. The hint of a sealed segment is published, that is,
+// renamed to its final name, once the segment is synced.
 //
 // At `group` and `sync`, segments are synced when they are sealed. At lower levels this class syncs
 // them, in the background if possible, so that only the last segments are scanned after a crash.
 //
 // Invariants:
-//  I1. A hint gets its final name only after its whole segment is synced.
+//  I1. A hint gets its final name only after its entire segment is synced.
 
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
@@ -42,7 +43,7 @@ export class HintKeeper {
     this.#onSyncFailure = onSyncFailure;
   }
 
-  /** The size of hints without a final name. */
+  /** The total size of the hints that are not published yet. */
   get unnamedBytes(): number {
     const waiting = this.#waiting.reduce((sum, { writer }) => sum + writer.bytesWritten, 0);
     return waiting + (this.#current?.bytesWritten ?? 0);
@@ -71,7 +72,7 @@ export class HintKeeper {
     this.#current?.add(kind, page, start, keyLength, valueLength, offset, sequence);
   }
 
-  /** Ends the hint of the active segment, whose size is final. */
+  /** Finishes the hint of the active segment, whose size is now final. */
   seal(segment: Segment, sequence: number): void {
     const writer = this.#current;
     this.#current = undefined;
@@ -89,7 +90,7 @@ export class HintKeeper {
     this.publish();
   }
 
-  /** Gives final names to the hints of synced segments, and starts to sync the next segment. */
+  /** Publishes the hints of synced segments, and starts to sync the next segment. */
   publish(): void {
     const waiting = this.#waiting;
     if (waiting.length === 0) return;
@@ -134,7 +135,10 @@ export class HintKeeper {
     this.#waiting = this.#waiting.filter(({ segment }) => !segments.includes(segment));
   }
 
-  /** Before a close, writes all missing hints if there is space. All segments are synced. */
+  /**
+   * Before a close, writes all missing hints, unless the disk is full or failing. All segments must
+   * already be synced.
+   */
   complete(listed: readonly Segment[], active: Segment, sequence: number): void {
     for (const segment of listed) segment.synced = true;
     this.seal(active, sequence);
@@ -144,7 +148,7 @@ export class HintKeeper {
     });
   }
 
-  /** Scans a segment without a hint, for example after a crash, and writes one. */
+  /** Scans a segment that has no hint, for example after a crash, and writes its hint. */
   #scan(segment: Segment, sequence: number): void {
     const { fileSystem, dir, durability } = this.#options;
     const writer = new HintWriter(fileSystem, dir, segment.id);
@@ -173,7 +177,7 @@ export class HintKeeper {
 }
 
 function publishHint(segment: Segment, writer: HintWriter): void {
-  assert(segment.synced, "I1: a hint is named only when its segment is synced");
+  assert(segment.synced, "I1: cannot publish the hint of an unsynced segment");
   try {
     writer.publish();
     segment.hintBytes = writer.bytesWritten;

@@ -1,5 +1,5 @@
-// Hint files have the keys and positions of all records of a segment, so that opening a store reads
-// no values. If a hint is missing or damaged, its segment is scanned instead.
+// Hint files store the keys and positions of all records of a segment, so that opening a store
+// reads no values. If a hint is missing or damaged, its segment is scanned instead.
 //
 //   hint   := head, block*, foot
 //   head   := magic: u32 "RBHT", format: u32 = 2, fileId: u32
@@ -9,13 +9,13 @@
 //             minSequence: u64, maxSequence: u64, checksum: u32
 //
 // Entries are complete and in the order of the segment, so that offsets follow from the lengths.
-// keyLength, valueLength and step are LEB128 numbers; step is the difference to the sequence of the
-// previous entry, zigzag-coded. Other numbers are little-endian. A block's checksum is the XXH32 of
-// its payload, and the foot's covers the preceding fields of the foot. Both are seeded like those
-// of records, with the file id and the offset in the hint.
+// keyLength, valueLength and step are LEB128 numbers; step is the difference from the sequence
+// number of the previous entry, zigzag-coded. Other numbers are little-endian. A block's checksum
+// is the XXH32 of its payload, and the foot's covers the preceding fields of the foot. Both are
+// seeded like those of records, with the file id and the offset in the hint.
 //
-// The fingerprint is that of the segment's last bytes (`fingerprintOf`). The sequences of all
-// records are between minSequence and maxSequence.
+// The fingerprint is that of the segment's last bytes (`fingerprintOf`). The sequence numbers of
+// all records are between minSequence and maxSequence.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -40,7 +40,7 @@ export const HINT_FORMAT = 2;
 export const HINT_HEAD_BYTES = 12;
 export const HINT_BLOCK_HEAD_BYTES = 8;
 export const HINT_FOOT_BYTES = 36;
-/** Words of the foot that its checksum covers. */
+/** The number of 32-bit words in the footer that its checksum covers. */
 export const HINT_FOOT_WORDS = HINT_FOOT_BYTES / 4 - 1;
 
 /** Called for each put and delete in order; the key is `bytes[start..start + keyLength)`. */
@@ -58,7 +58,7 @@ interface Hint {
   /** The length of the covered part of the segment. */
   readonly coveredBytes: number;
   readonly minSequence: number;
-  /** The highest sequence in use when the hint was written. */
+  /** The highest sequence number in use when the hint was written. */
   readonly maxSequence: number;
   /** Fingerprint of the segment's last bytes before `coveredBytes` (`fingerprintOf`). */
   readonly fingerprint: number;
@@ -67,7 +67,7 @@ interface Hint {
   forEach(visit: HintVisitor): void;
 }
 
-/** The hint of a segment; undefined when it is missing or damaged. */
+/** Reads the hint of a segment. Returns undefined if it is missing or damaged. */
 export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint | undefined {
   const file = path.join(dir, hintName(id));
   if (!fileSystem.existsSync(file)) return undefined;
@@ -150,7 +150,7 @@ export class HintWriter {
   readonly #id: number;
   #file: File | undefined;
   #buffer = new Uint8Array(BLOCK_BYTES);
-  /** Bytes used in the current block, including its head. */
+  /** Bytes used in the current block, including its header. */
   #used = HINT_BLOCK_HEAD_BYTES;
   #count = 0;
   /** The offset in the segment after the last entry's record. */
@@ -205,8 +205,8 @@ export class HintWriter {
   }
 
   /**
-   * Completes the file with its foot. The segment has `sizeBytes` bytes, and `maxSequence` is the
-   * highest sequence in use. False when the hint was abandoned.
+   * Completes the file by writing its footer. The segment has `sizeBytes` bytes, and `maxSequence`
+   * is the highest sequence number in use. Returns false if the hint was abandoned.
    */
   finish(segment: File, sizeBytes: number, maxSequence: number): boolean {
     if (!this.#broken && sizeBytes !== this.#end) this.#skipTo(sizeBytes);
@@ -231,7 +231,7 @@ export class HintWriter {
 
   /** Gives the finished file its final name; the segment must be synced. */
   publish(): void {
-    assert(!this.#broken, "I1: only a whole hint is published");
+    assert(!this.#broken, "I1: cannot publish an abandoned hint");
     this.#fileSystem.renameSync(this.#path, path.join(this.#dir, hintName(this.#id)));
   }
 
@@ -318,9 +318,9 @@ export class HintWriter {
 const TAIL_BYTES = 64;
 
 /**
- * Ties a hint to its segment, since a file of the same name in another store, or in an older copy
- * of this one, ends differently. The XXH32 of the last 64 bytes before `sizeBytes`, or of the whole
- * file if it is shorter.
+ * Computes the fingerprint that binds a hint to its segment: the XXH32 of the last 64 bytes before
+ * `sizeBytes`, or of the entire file if it is shorter. A file with the same name in another store,
+ * or in an older copy of this store, ends with different bytes.
  */
 export function fingerprintOf(file: File, sizeBytes: number): number {
   const start = Math.max(0, sizeBytes - TAIL_BYTES);

@@ -1,8 +1,9 @@
-// Keeps the end of the log in memory: unwritten values are updated in place, and full buffers are
-// cached after they were written. So is what merges have written, where there is room.
+// Keeps the end of the log in memory. Values that are not written to the file yet are updated in
+// place, and full buffers stay cached after they were written. The output of merges is cached too,
+// if there is free capacity.
 //
 // Invariants:
-//  I1. All parts together have at most `budgetBytes`.
+//  I1. The cached buffers take at most `budgetBytes` in total.
 
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
@@ -17,7 +18,10 @@ import {
 import { type TailNews, type TailPart, TailParts } from "../storage/tail-parts.ts";
 import type { VersionedIndex } from "../storage/versioned-index.ts";
 
-/** Records are updated in place if writes are acknowledged early, or in a group. */
+/**
+ * Returns the log options for the tail. Records are updated in place only if writes are buffered:
+ * at `memory`, or when they are committed in groups.
+ */
 export function hotTailOptions(
   { durability, writeGrouping }: EngineOptions,
   tail: () => HotTail,
@@ -42,9 +46,9 @@ export class HotTail {
   }
 
   /**
-   * Updates the id's newest record in place with this value and sequence. False unless the record
-   * is still unwritten, its value has the same length, and no snapshot may need it. `activeSlot` is
-   * that of the open segment.
+   * Updates the newest record of key `id` in place with this value and sequence number. Returns
+   * false unless the record is still unwritten, its value has the same length, and no snapshot may
+   * need it. `activeSlot` is the slot of the active segment.
    */
   replace(id: number, value: Uint8Array, sequence: number, activeSlot: number): boolean {
     const { entries } = this.#versions.index;
@@ -54,10 +58,10 @@ export class HotTail {
   }
 }
 
-// Caches full buffers of the log, evicting the oldest first, so that reads of recent writes need no
-// file. Copies of what merges have written take only free room, and give it back first: they are
-// older. All of it was verified or never came from a file, so it is not verified again. Once the
-// engine is shared, the buffers are in memory that other threads read too.
+// Caches full log buffers, evicting the oldest first, so that reads of recent writes need no file
+// access. Copies of merge output use only free capacity, and are evicted first because their
+// records are older. All cached data was either verified or never came from a file, so it is not
+// verified again. Once the engine is shared with other threads, the buffers are in shared memory.
 
 export class TailCache extends TailParts {
   readonly #budgetBytes: number;
@@ -66,7 +70,7 @@ export class TailCache extends TailParts {
   readonly #parts: TailPart[] = [];
   /** Copies of the buffers that merges have written, oldest first. */
   readonly #merged: TailPart[] = [];
-  /** Buffers of the log's size, for reuse. */
+  /** Free buffers of the standard log buffer size, for reuse. */
   readonly #free: RecordBuffer[] = [];
   #usedBytes = 0;
   #tell: ((news: TailNews) => void) | undefined;
@@ -82,14 +86,17 @@ export class TailCache extends TailParts {
     return this.#usedBytes + this.#free.length * this.#bufferBytes;
   }
 
-  /** Moves all parts to shared memory, and tells other threads of each that comes or goes. */
+  /**
+   * Moves all cached buffers to shared memory. From then on, `notify` reports each added or evicted
+   * buffer to other threads.
+   */
   share(tell: (news: TailNews) => void): void {
     this.#free.length = 0;
     for (const part of this.#all) part.buffer = toSharedBuffer(part.buffer);
     this.#tell = tell;
   }
 
-  /** Tells all, for a thread that begins to follow. */
+  /** Reports all cached buffers, for a thread that has just attached. */
   describe(tell: (news: TailNews) => void): void {
     for (const part of this.#all) tell({ kind: "tail", part });
   }
@@ -108,7 +115,9 @@ export class TailCache extends TailParts {
     return this.#free.pop() ?? newRecordBuffer(this.#bufferBytes);
   }
 
-  /** Caches a copy of the first `used` bytes of a merge's buffer, if there is room. */
+  /**
+   * Caches a copy of the first `used` bytes of a merge's buffer, if it fits without an eviction.
+   */
   keepMerged(fileId: number, start: number, used: number, from: RecordBuffer): void {
     if (this.#usedBytes + used > this.#budgetBytes) return;
     const buffer = this.#tell === undefined ? newRecordBuffer(used) : newSharedRecordBuffer(used);
@@ -121,7 +130,7 @@ export class TailCache extends TailParts {
     this.add(part);
     parts.push(part);
     this.#usedBytes += part.buffer.bytes.length;
-    assert(this.#usedBytes <= this.#budgetBytes, "I1: no more is kept than may be");
+    assert(this.#usedBytes <= this.#budgetBytes, "I1: the tail cache exceeds its budget");
     this.#tell?.({ kind: "tail", part });
   }
 
@@ -136,14 +145,14 @@ export class TailCache extends TailParts {
 
   #dropOldest(): void {
     const part = this.#merged.shift() ?? this.#parts.shift();
-    assert(part !== undefined, "I1: what is counted is kept");
+    assert(part !== undefined, "I1: the tail cache counts used bytes, but has no buffer to evict");
     this.removeFirst(part.fileId);
     this.#release(part);
   }
 
   #release({ fileId, buffer }: TailPart): void {
     this.#usedBytes -= buffer.bytes.length;
-    // Another thread may be reading it, so its memory is not used again.
+    // Another thread may still be reading a shared buffer, so it is not reused.
     if (this.#tell !== undefined) this.#tell({ kind: "tailEnd", fileId });
     else if (buffer.bytes.length === this.#bufferBytes && this.#free.length === 0) {
       this.#free.push(buffer);

@@ -1,12 +1,13 @@
-// Stores at a clean close which records are the newest of their keys. With it, opening inserts each
-// live key into the index once, without comparing records.
+// The file live.hint is written on a clean close, and marks the newest record of each key. With
+// this file, opening the store inserts each live key into the index once, without comparing
+// records.
 //
 //   live    := magic: u32 "RBLV", format: u32, sequence: u64, keys: u64, segments: u32, segment*,
 //              checksum: u32           XXH32 of everything before
 //   segment := fileId: u32, sizeBytes: u32, fingerprint: u32, bits: u32 * ceil(sizeBytes / 512)
 //
-// Bit n of a segment stands for the record that starts in bytes 16 n to 16 n + 15. It is unique,
-// since a record has at least 20 bytes. All numbers are little-endian.
+// Bit n of a segment stands for the record that starts in bytes 16 n to 16 n + 15. At most one
+// record starts there, since a record has at least 20 bytes. All numbers are little-endian.
 //
 // The file is valid only for the listed files with exactly these lengths, since every write extends
 // a file and every merge creates one. Opening the store removes it.
@@ -21,13 +22,16 @@ import { checksumWords, newRecordBuffer } from "../storage/record.ts";
 import { fingerprintOf } from "./hint.ts";
 import { type Segment, segmentName } from "./segments.ts";
 
-/** It has the suffix of hints because it is optional too: without it, opening is only slower. */
+/**
+ * The file has the suffix of hint files because it is optional too: without it, opening is only
+ * slower.
+ */
 export const LIVE_NAME = "live.hint";
 export const LIVE_MAGIC = 0x564c4252; // "RBLV" in little-endian
 export const LIVE_FORMAT = 1;
 export const LIVE_HEAD_WORDS = 7;
 export const LIVE_SEGMENT_HEAD_WORDS = 3;
-/** The bytes of a segment that one word of bits covers. */
+/** The number of segment bytes that one 32-bit word of the bitmap covers. */
 const WORD_SPAN_BYTES = 512;
 
 export interface LiveRecords {
@@ -39,7 +43,10 @@ export interface LiveRecords {
   isLive(fileId: number, offset: number): boolean;
 }
 
-/** Returns bytes written. File sizes must be final, and the index must use no other files. */
+/**
+ * Writes live.hint and returns its size. The segment sizes must be final, and the index must not
+ * point to any other segment.
+ */
 export function writeLiveFile(
   fileSystem: FileSystem,
   dir: string,
@@ -81,8 +88,8 @@ export function writeLiveFile(
 }
 
 /**
- * Reads the file for these segments. Undefined when it is missing or damaged, or the store was not
- * closed. Throws ENGINE_CORRUPTION for a file that belongs to other segments.
+ * Reads live.hint for these segments. Returns undefined if it is missing or damaged, or if the
+ * store was not closed cleanly. Throws ENGINE_CORRUPTION if the file belongs to other segments.
  */
 export function readLiveFile(
   fileSystem: FileSystem,
@@ -108,13 +115,17 @@ export function readLiveFile(
     const name = segmentName(id);
     names.add(name);
     if (!listed.some((entry) => entry.name === name && entry.sizeBytes === sizeBytes)) {
-      throw corruption(file, at * 4, `it was made for another ${name}; remove it`);
+      throw corruption(
+        file,
+        at * 4,
+        `the file was written for a different version of ${name}; remove it`,
+      );
     }
     starts.set(id, at + LIVE_SEGMENT_HEAD_WORDS);
     at += LIVE_SEGMENT_HEAD_WORDS + liveBitWords(sizeBytes);
   }
   if (at !== last || names.size !== listed.length) {
-    throw corruption(file, 24, "it was made for other files than the manifest's; remove it");
+    throw corruption(file, 24, "the file does not match the segments in the manifest; remove it");
   }
   return {
     sequence: words[2]! + words[3]! * 0x1_0000_0000,
@@ -127,7 +138,7 @@ export function readLiveFile(
   };
 }
 
-/** The number of words of bits for a segment of this length. */
+/** Returns the number of 32-bit words in the bitmap for a segment of this length. */
 export function liveBitWords(sizeBytes: number): number {
   return Math.ceil(sizeBytes / WORD_SPAN_BYTES);
 }

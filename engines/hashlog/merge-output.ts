@@ -1,10 +1,10 @@
-// The output file of a merge or a compaction, the previous positions of its records, and the syncs
-// before it replaces other files.
+// The output file of a merge or a compaction, with the previous positions of its records, and the
+// syncs that must complete before it replaces its victims (the input segments).
 //
 // Invariants:
-//  I1. The index is updated by compare-and-swap: the words of a key change only if they are still
-//      the same as when its record was copied. So a key that was written or deleted meanwhile keeps
-//      its newer words (badger issue 2310).
+//  I1. The index is updated by compare-and-swap: the index entry of a key changes only if it is
+//      still the same as when its record was copied. So a key that was written or deleted meanwhile
+//      keeps its newer entry (badger issue 2310).
 //  I2. The index is updated only after the manifest lists the file.
 
 import assert from "node:assert";
@@ -35,7 +35,7 @@ export interface MergedStore {
   readonly table: SegmentTable;
   /** The segment that is written to. */
   readonly active: () => Segment;
-  /** Returns the sequence of the last write. */
+  /** Returns the sequence number of the last write. */
   readonly sequence: () => number;
   /** Runs a change of the manifest. If its outcome is unknown, the store accepts no more writes. */
   readonly changeManifest: (change: () => void) => void;
@@ -47,7 +47,10 @@ export interface MergedStore {
 }
 
 const BUFFER_BYTES = 256 * 1024;
-/** A move consists of the id, its old slot and offset, and its new offset. */
+/**
+ * A move (a pending index update) takes four 32-bit words: the key id, its old slot and offset, and
+ * its new offset.
+ */
 const MOVE_WORDS = 4;
 /** The number of moves per chunk; chunks avoid copying a growing list. */
 const CHUNK_MOVES = 8192;
@@ -146,9 +149,15 @@ export class MergeOutput {
     }
   }
 
-  /** Makes up to `count` moves. No write may be pending, as its undo has the old words. */
+  /**
+   * Applies up to `count` moves to the index. No write may be pending, because its undo record
+   * holds the old index entry.
+   */
   move(versions: VersionedIndex, count: number): void {
-    assert(this.isListed && !versions.hasUndo, "I2: only listed files are pointed into");
+    assert(
+      this.isListed && !versions.hasUndo,
+      "I2: the output must be in the manifest, with no write pending, before the index is updated",
+    );
     const { entries } = versions.index;
     const { segment } = this;
     const { table } = this.#store;
@@ -170,9 +179,9 @@ export class MergeOutput {
     if (this.movesLeft === 0) this.#moves.length = 0;
   }
 
-  /** Removes the file, which is in no manifest, and its hint. */
+  /** Removes the file and its hint. The manifest must not list the file. */
   discard(): void {
-    assert(!this.isListed, "what is listed is not removed");
+    assert(!this.isListed, "cannot discard an output that the manifest lists");
     this.#hint.discard();
     this.#store.table.discard(this.segment);
   }
@@ -205,7 +214,7 @@ export class MergeSync {
   isDone = false;
   failure: EngineError | undefined;
 
-  /** Writes the buffered part of the log. Throws EngineError when that fails. */
+  /** Writes the buffered part of the log. Throws EngineError if that fails. */
   constructor(store: MergedStore, outputs: readonly MergeOutput[], victims: readonly Segment[]) {
     store.writer.writeAll();
     this.#store = store;
@@ -227,7 +236,7 @@ export class MergeSync {
     });
   }
 
-  /** Syncs synchronously, regardless of background syncs. */
+  /** Syncs all files now and blocks until done, even if background syncs are running. */
   runNow(): void {
     for (const segment of [...this.#outputs.map((output) => output.segment), ...this.#log]) {
       try {
@@ -245,9 +254,13 @@ export class MergeSync {
     for (const segment of this.#log) if (segment !== this.#active) segment.synced = true;
   }
 
-  /** After a failed sync, the durable part of the log is unknown, so all writes end. */
+  /**
+   * Records a failed sync. If the file may be part of the log, its durable extent is now unknown,
+   * so the store stops accepting writes.
+   */
   #fail(cause: unknown, segment: Segment): void {
-    // A background sync overtaken by `runNow` may find its file closed, which is no failure.
+    // A background sync that `runNow` has overtaken may find its file closed, which is not a
+    // failure.
     if (this.isDone && (cause as { code?: unknown }).code === "EBADF") return;
     const error = ioError(cause, `cannot sync ${segment.file.path}`, segment.file.path);
     this.failure ??= error;

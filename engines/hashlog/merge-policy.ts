@@ -2,22 +2,27 @@
 //
 // Dead bytes are everything on disk except the newest record of each key: superseded records,
 // tombstones, headers, hints, and unfinished outputs of merges. Their limit is `allowedDeadBytes`.
-// A merge begins at a share of this limit, early enough to end in time. Writers do its work: for
-// each byte written, they merge the remaining work divided by the bytes that may still be written.
-// So the work depends only on the amount of writes, not on their speed.
+// A merge begins at a fraction of this limit, early enough to finish before the limit is reached.
+// Writers do the work of the merge: for each byte written, they merge the remaining work divided by
+// the bytes that may still be written. So the work depends only on the amount of writes, not on
+// their speed.
 
 import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import type { Segment } from "./segments.ts";
 
-/** A segment is at most this share of the live bytes, so that a merge needs little extra space. */
+/**
+ * A segment is at most this fraction of the live bytes, so that a merge needs little extra space.
+ */
 const SEGMENT_SHARE = 1 / 16;
-/** The minimum size of a segment, unless the setting is lower: each costs a few syncs. */
+/**
+ * The minimum size of a segment, unless the setting is lower. Each new segment costs a few syncs.
+ */
 const SEGMENT_BYTES_MIN = 1024 * 1024;
-/** The limit of dead bytes is at least this many segments, for small stores. */
+/** The limit of dead bytes is at least this many segments, which matters for small stores. */
 const ALLOWED_SEGMENTS_MIN = 6;
-/** A merge begins at this share of the limit of dead bytes. */
+/** A merge begins at this fraction of the limit of dead bytes. */
 const START_SHARE = 0.65;
-/** A segment is worth merging when at least this share of it is reclaimed. */
+/** A segment is worth merging if at least this fraction of it can be reclaimed. */
 const GAIN_SHARE_MIN = 1 / 16;
 /** The minimum and maximum number of merged bytes per written byte. */
 const RATE_MIN = 1.5;
@@ -38,8 +43,8 @@ export function isMergeDue(deadBytes: number, allowedBytes: number): boolean {
 }
 
 /**
- * The number of bytes to merge for each byte written. The merge ends when half of the slack is
- * used; the other half is reserved for the duration of syncs.
+ * Returns the number of bytes to merge for each byte written. The merge ends when half of the slack
+ * is used; the other half is reserved for the duration of syncs.
  */
 export function mergeRate(workBytes: number, slackBytes: number): number {
   if (slackBytes <= 0) return RATE_MAX;
@@ -47,9 +52,9 @@ export function mergeRate(workBytes: number, slackBytes: number): number {
 }
 
 /**
- * The lowest possible sequence of a superseded record in these segments; Infinity when there is
- * none. A tombstone with a higher sequence must be kept, or the key would reappear (bitcask issue
- * 82).
+ * Returns a lower bound for the sequence numbers of superseded records in these segments, or
+ * Infinity if there are none. A tombstone with a higher sequence number must be kept, or the key
+ * would reappear (bitcask issue 82).
  */
 export function oldestDeadSequence(segments: readonly Segment[]): number {
   let oldest = Number.POSITIVE_INFINITY;
@@ -62,9 +67,9 @@ export function oldestDeadSequence(segments: readonly Segment[]): number {
 /**
  * Chooses the sealed segments to merge: those that reclaim the most per copied byte, until their
  * copies fill one segment of `limitBytes`. When tombstones exceed `tombstoneBytesMax`, it chooses
- * all segments that may have dead records, since tombstones can only go together with the records
- * that they delete. Returns none if no merge is worthwhile. `active` is not in `sealed`, but may
- * have dead records too.
+ * all segments that may have dead records, since tombstones can only be dropped together with the
+ * records that they delete. Returns an empty array if no merge is worthwhile. `active` is not in
+ * `sealed`, but may have dead records too.
  */
 export function chooseVictims(
   sealed: readonly Segment[],
@@ -103,7 +108,7 @@ export function chooseVictims(
   return victims;
 }
 
-/** The estimated number of bytes that a merge of the segment would copy. */
+/** Estimates the number of bytes that a merge of the segment would copy. */
 function costBytes(segment: Segment, oldestDeadElsewhere: number): number {
   const { liveBytes, tombstoneBytes, minSequence } = segment;
   return oldestDeadElsewhere < minSequence ? liveBytes + tombstoneBytes : liveBytes;

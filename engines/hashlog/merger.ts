@@ -4,18 +4,19 @@
 // A failed merge is abandoned without changing the store, and the next one starts after more
 // writes. It never makes a write fail.
 //
-// Steps of a merge (MergeJob), which copies the live records out of segments with dead ones:
+// Steps of a merge (MergeJob), which copies the live records out of its victims, the input
+// segments:
 //  copy  Each victim is read in order and verified. A record is copied when the index points to it.
 //        A tombstone is copied if a segment outside the merge may have a superseded record of its
 //        key (bitcask issue 82), and there is no newer record of the key.
 //  sync  The outputs are synced, and so is the log.
 //  list  The manifest replaces the victims by the outputs, all at once.
-//  move  Each key's words are moved by compare-and-swap: a key that was written or deleted since it
-//        was copied keeps its newer words (merge-output.ts).
+//  move Each index entry is updated by compare-and-swap: a key that was written or deleted since it
+//        was copied keeps its newer entry (merge-output.ts).
 //  drop  The victims are removed as soon as no snapshot reads them.
 //
-// A crash before `list` leaves unlisted outputs, and a later one unlisted victims. The next open
-// removes them.
+// A crash before `list` leaves unlisted outputs, and a crash after it leaves unlisted victims. The
+// next open removes them.
 //
 // Invariants:
 //  I1. During a step no write can be rolled back, so a dead record stays dead.
@@ -43,13 +44,16 @@ import {
 } from "./merge-policy.ts";
 import type { Segment } from "./segments.ts";
 
-/** Writers run a merge step each time that they have written this many bytes. */
+/** A merge step runs each time this many bytes have been written. */
 export const PAYMENT_BYTES = 16 * 1024;
-/** The limit of a step: about half a millisecond of copying. */
+/** The maximum work of one step: about half a millisecond of copying. */
 const STEP_BYTES_MAX = 256 * 1024;
-/** This part of the limit of dead bytes, and a quarter of a segment, is kept as a reserve. */
+/** These bytes, plus a quarter of a segment, are held in reserve below the limit of dead bytes. */
 const RESERVE_BYTES = 2 * PAYMENT_BYTES;
-/** A merge that reclaimed less than this share of the bytes read was not worthwhile. */
+/**
+ * A merge that reclaimed less than this fraction of the bytes read was not worthwhile, and delays
+ * the next merge.
+ */
 const GAIN_SHARE_MIN = 1 / 10;
 
 export interface HashLogSettings {
@@ -84,7 +88,7 @@ export class Merger {
     this.#storeBytes = storeBytes;
   }
 
-  /** Returns a number for the next event. */
+  /** Returns the id for the next event. */
   nextEvent(): number {
     return ++this.#lastEvent;
   }
@@ -107,7 +111,7 @@ export class Merger {
     return this.#job?.running;
   }
 
-  /** Does the share of merging due for PAYMENT_BYTES of writes. */
+  /** Does the merge work that is due for PAYMENT_BYTES of writes. */
   pay(): void {
     const { table, writer, options } = this.#store;
     if (writer.failure !== undefined || !this.#settings.autoMerge) return;
@@ -141,7 +145,10 @@ export class Merger {
     }
   }
 
-  /** Before a close, abandons a merge that is not in the manifest, and completes any other. */
+  /**
+   * Before a close, abandons the current merge if its outputs are not in the manifest yet, and
+   * otherwise completes it.
+   */
   stop(): void {
     if (this.#job !== undefined && !this.#job.isListed) {
       this.#job.abandon(undefined);
@@ -172,8 +179,8 @@ export class Merger {
     } catch (error) {
       this.failure = ioError(error, "cannot merge segments");
       this.#restBytes = this.#settings.segmentSizeBytes;
-      // Index entries that were not moved yet still lead to intact files, so the next step
-      // continues.
+      // Index entries that were not moved yet still point to intact files, so the next step can
+      // resume the merge.
       if (job.isListed) return;
       job.abandon(this.failure);
       this.#end();
@@ -212,7 +219,9 @@ export class Merger {
 }
 
 const WINDOW_BYTES = 256 * 1024;
-/** The cost of a move, and of a sync or a change of the manifest, in bytes of copying. */
+/**
+ * The cost of one index update, and of a sync or a manifest change, expressed in bytes of copying.
+ */
 const MOVE_COST_BYTES = 64;
 const SYNC_COST_BYTES = 64 * 1024;
 
@@ -227,7 +236,7 @@ export class MergeJob {
   #phase: Phase = "copy";
   /**
    * The position of the copy phase: the current victim and the offset in it. Tombstones with a
-   * higher sequence than `#oldestDead` are kept.
+   * higher sequence number than `#oldestDead` are kept.
    */
   #victimAt = 0;
   #offset = LOG_HEADER_BYTES;
@@ -297,13 +306,14 @@ export class MergeJob {
   }
 
   /**
-   * Does about `budgetBytes` of work, or less when it waits for the disk. With `mayWait` false it
-   * syncs synchronously. Throws EngineError when a file fails; then call `abandon`.
+   * Does about `budgetBytes` of work, or less if it has to wait for the disk. If `mayWait` is
+   * false, syncs block instead of running in the background. Throws EngineError if a file operation
+   * fails; the caller must then call `abandon`.
    */
   step(budgetBytes: number, mayWait: boolean): void {
     const { versions, writer } = this.#store;
     if (versions.hasUndo) writer.writeAll();
-    assert(!versions.hasUndo, "I1: nothing is left to undo");
+    assert(!versions.hasUndo, "I1: a write can still be rolled back");
     for (let left = budgetBytes; left > 0 && !this.isDone; ) {
       const before = this.#phase;
       left -= this.#advance(left, mayWait);
@@ -311,7 +321,7 @@ export class MergeJob {
     }
   }
 
-  /** Continues the current phase, perhaps to its end. Returns the work done, in bytes. */
+  /** Continues the current phase, and possibly completes it. Returns the work done, in bytes. */
   #advance(budgetBytes: number, mayWait: boolean): number {
     switch (this.#phase) {
       case "copy":
@@ -348,7 +358,7 @@ export class MergeJob {
         this.#phase = "sync";
         break;
       }
-      // A segment without live records and tombstones need not be read.
+      // A segment with neither live records nor tombstones need not be read.
       const isWorthReading = victim.liveBytes > 0 || victim.tombstoneBytes > 0;
       if (isWorthReading || this.#window !== undefined) this.#copyFrom(victim, until);
       else {
@@ -380,7 +390,7 @@ export class MergeJob {
       const length = recordLength(window, victim.id, offset);
       if (length === 0) {
         victim.damaged = true;
-        throw corruption(victim.file.path, offset, "a record does not verify");
+        throw corruption(victim.file.path, offset, "a record failed verification");
       }
       const at = window.locate(offset, length);
       const { buffer } = window;
@@ -413,7 +423,7 @@ export class MergeJob {
 
   #awaitSync(mayWait: boolean): number {
     const sync = this.#sync;
-    assert(sync !== undefined, "the sync was made when the copying ended");
+    assert(sync !== undefined, "the copy phase ended without creating a MergeSync");
     if (!mayWait && !sync.isDone) sync.runNow();
     else if (sync.running === undefined && !sync.isDone) sync.start();
     if (!sync.isDone) return 0;
@@ -454,7 +464,7 @@ export class MergeJob {
     return 0;
   }
 
-  /** Retires the victims, which only snapshots still read (I2). */
+  /** Retires the victims, which only snapshots can still read (I2). */
   #retire(): void {
     const { table, versions } = this.#store;
     for (const victim of this.victims) table.retire(victim);

@@ -40,7 +40,10 @@ export class RecordReader {
     this.#versions = versions;
   }
 
-  /** The value of `id` in the record at `offset` of the slot's segment, owned by the caller. */
+  /**
+   * Reads the value of key `id` from the record at `offset` in the slot's segment. The caller owns
+   * the result.
+   */
   value(id: number, slot: number, offset: number, valueLength: number): Uint8Array {
     const keyLength = this.#versions.index.entries.keyLength(id);
     const { tailStart, tail, fileId } = this.#writer;
@@ -64,7 +67,10 @@ export class RecordReader {
     return new Uint8Array(buffer.memory, start, valueLength);
   }
 
-  /** Reads chunks of a scan. `onRead` gets the size of the keys and values of each chunk. */
+  /**
+   * Creates a reader for the chunks of a scan. `onRead` receives the size of the keys and values of
+   * each chunk.
+   */
   newBatchReader(onRead: (bytes: number) => void): BatchReader {
     return new RunChunk(this.newRunReader(), (bytes, bytesFromFiles) => {
       this.scanBytesRead += bytesFromFiles;
@@ -92,14 +98,14 @@ export class RecordReader {
       throw ioError(cause, `cannot read ${file.path}`, file.path);
     }
     this.bytesRead += length;
-    if (count < length) throw corruption(file.path, offset, "the record is cut short");
+    if (count < length) throw corruption(file.path, offset, "the record is truncated");
     if (!verifyRecord(buffer, at, length, fileId, offset)) {
-      throw corruption(file.path, offset, "the record does not verify");
+      throw corruption(file.path, offset, "the record failed verification");
     }
     const { entries } = this.#versions.index;
     const keyLength = keyLengthAt(buffer, at);
     if (!entries.keyEquals(id, buffer.bytes, at + RECORD_HEADER_BYTES, keyLength)) {
-      throw corruption(file.path, offset, "the record is of another key");
+      throw corruption(file.path, offset, "the record belongs to a different key");
     }
   }
 }
@@ -118,7 +124,7 @@ export class RunReader {
   readonly #writer: LogWriter;
   readonly #tails: TailCache;
   readonly #entries: () => EntryArena;
-  /** Small at first, since a seek reads one record. */
+  /** The read buffer. It starts small, since a seek reads only one record. */
   buffer = newRecordBuffer(512);
   /** The offsets in `buffer` of the records of the last `read`. */
   ats = new Uint32Array(8);
@@ -133,8 +139,8 @@ export class RunReader {
   }
 
   /**
-   * Reads `count` records. `picks` has four words for each: its id and its index entry. Throws
-   * ENGINE_CORRUPTION for a damaged record.
+   * Reads `count` records. `picks` has four 32-bit words per record: key id, segment slot, offset
+   * and value length. Throws ENGINE_CORRUPTION for a damaged record.
    */
   read(picks: Uint32Array, count: number): void {
     if (this.ats.length < count) this.ats = new Uint32Array(count);
@@ -172,7 +178,7 @@ export class RunReader {
     const base = this.#reserve(end - start);
     const { buffer } = this;
     const writer = this.#writer;
-    // Cached bytes need no verification. A run may begin before the open buffer.
+    // Cached bytes need no verification. A run may begin before the log's current write buffer.
     const isOpen = segment.id === writer.fileId;
     let tailStart = isOpen ? Math.max(start, Math.min(end, writer.tailStart)) : end;
     if (tailStart > start && this.#tails.find(segment.id, start, tailStart)) {
@@ -193,16 +199,16 @@ export class RunReader {
       if (offset >= tailStart) continue;
       const length = recordBytes(entries.keyLength(id), picks[i * 4 + 3]!);
       if (!verifyRecord(buffer, at, length, segment.id, offset)) {
-        throw corruption(segment.file.path, offset, "the record does not verify");
+        throw corruption(segment.file.path, offset, "the record failed verification");
       }
       const keyLength = keyLengthAt(buffer, at);
       if (!entries.keyEquals(id, buffer.bytes, at + RECORD_HEADER_BYTES, keyLength)) {
-        throw corruption(segment.file.path, offset, "the record is of another key");
+        throw corruption(segment.file.path, offset, "the record belongs to a different key");
       }
     }
   }
 
-  /** Copies bytes from the log's open buffer, if there are any in the range. */
+  /** Copies the range from the log's current write buffer, unless the range is empty. */
   #copyOpen(to: number, start: number, end: number): void {
     if (start >= end) return;
     const { tail, tailStart } = this.#writer;
@@ -217,10 +223,13 @@ export class RunReader {
       throw ioError(cause, `cannot read ${file.path}`, file.path);
     }
     this.bytesRead += count;
-    if (count < end - start) throw corruption(file.path, start + count, "the file is cut short");
+    if (count < end - start) throw corruption(file.path, start + count, "the file is truncated");
   }
 
-  /** Reserves this many bytes at a multiple of 4. Earlier data keeps its position. */
+  /**
+   * Reserves `length` bytes of the buffer at a multiple of 4, and returns their offset. Earlier
+   * data keeps its position.
+   */
   #reserve(length: number): number {
     const at = this.#used;
     if (at + length > this.buffer.bytes.length) {
@@ -237,7 +246,7 @@ export class RunReader {
 
 class RunChunk implements ScanChunk, BatchReader {
   readonly #reader: RunReader;
-  /** Gets the size of the keys and values of each batch. */
+  /** Receives the size of the keys and values of each batch. */
   readonly #onRead: (bytes: number, bytesFromFiles: number) => void;
   count = 0;
 
@@ -262,14 +271,14 @@ class RunChunk implements ScanChunk, BatchReader {
   }
 
   key(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
     const { buffer, ats } = this.#reader;
     const start = ats[i]! + RECORD_HEADER_BYTES;
     return new Uint8Array(buffer.memory, start, keyLengthAt(buffer, ats[i]!));
   }
 
   value(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
     const { buffer, ats } = this.#reader;
     const start = ats[i]! + RECORD_HEADER_BYTES + keyLengthAt(buffer, ats[i]!);
     return new Uint8Array(buffer.memory, start, valueLengthAt(buffer, ats[i]!));

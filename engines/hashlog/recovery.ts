@@ -4,9 +4,9 @@
 //  1. The manifest lists the segments. A missing one is an error.
 //  2. An intact hint provides the keys and positions of its segment. Segments without one, and
 //     parts that it does not cover, are scanned and verified record by record.
-//  3. After a clean close, live.hint has the newest record of each key. Otherwise the record with
-//     the highest sequence wins, whatever its file.
-//  4. Only after every file was found intact, the torn tail of the active segment is cut off, and
+//  3. After a clean close, live.hint marks the newest record of each key. Otherwise the record with
+//     the highest sequence number wins, regardless of its file.
+//  4. Once every file has been found intact, the torn tail of the active segment is truncated, and
 //     live.hint and unlisted files are removed. Before that nothing is changed.
 
 import path from "node:path";
@@ -43,6 +43,7 @@ export interface RecoveredSegments {
   readonly sequence: number;
   /** The number of live keys. */
   readonly keys: number;
+  /** Reported as `stats().recovery`. */
   readonly facts: Record<string, number | string | boolean>;
 }
 
@@ -127,7 +128,7 @@ export function recoverSegments(options: EngineOptions, index: KeyIndex): Recove
     }
     if (live !== undefined) index.settle();
     if (live !== undefined && recovery.keys !== live.keys) {
-      const what = `it tells of ${live.keys} keys, but ${recovery.keys} were found; remove it`;
+      const what = `the file records ${live.keys} keys, but ${recovery.keys} were found; remove it`;
       throw corruption(path.join(dir, LIVE_NAME), 16, what);
     }
     const segments = recovery.segments.slice(1);
@@ -193,14 +194,19 @@ function recoverSegment(
   const filePath = path.join(dir, entry.name);
   const id = segmentId(entry.name);
   if (id === undefined)
-    throw corruption(path.join(dir, MANIFEST_NAME), 0, `it lists ${entry.name}`);
+    throw corruption(
+      path.join(dir, MANIFEST_NAME),
+      0,
+      `the listed file ${entry.name} is not a segment`,
+    );
   checkListed(fileSystem, dir, entry);
   const file = openCached(fileSystem, filePath, "write");
   const segment = emptySegment(id, slot, file);
   recovery.segments[slot] = segment;
   const durability = readLogHeader(file, id);
   const found = readHint(fileSystem, dir, id);
-  // A hint for another content only proves that the segment once had this many intact bytes.
+  // If the fingerprint does not match, the hint only proves that the segment once had this many
+  // intact bytes.
   const isOurs = found?.fingerprint === fingerprintOf(file, found?.coveredBytes ?? 0);
   const hint = isOurs ? found : undefined;
   hint?.forEach((kind, bytes, start, keyLength, valueLength, offset, sequence) => {
@@ -232,7 +238,7 @@ function recoverSegment(
   segment.sizeBytes = end;
   const { live } = recovery;
   if (live !== undefined && live.fingerprint(id) !== fingerprintOf(file, end)) {
-    const what = `it was made for another ${entry.name}; remove it`;
+    const what = `the file was written for a different version of ${entry.name}; remove it`;
     throw corruption(path.join(dir, LIVE_NAME), 0, what);
   }
   if (hint !== undefined && hint.coveredBytes === end) {

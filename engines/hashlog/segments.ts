@@ -4,9 +4,9 @@
 //  I1. The active segment is the last of the table and of the manifest. Outputs of merges are
 //      inserted before it.
 //  I2. Every segment of the table is in the manifest. Retired segments, which only snapshots still
-//      read, are in neither.
+//      read, are in neither the table nor the manifest.
 //  I3. A slot is reused only when nothing points into its previous segment.
-//  I4. `liveBytes` is the sum of those of all segments that have a slot.
+//  I4. `liveBytes` of the table is the sum of `liveBytes` of all segments that have a slot.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -26,7 +26,10 @@ export interface Segment {
   /** Identifies the segment in the index; reused once the segment is removed. */
   readonly slot: number;
   readonly file: File;
-  /** The size up to the last complete record, with header; may be old for the active segment. */
+  /**
+   * The size up to the end of the last complete record, including the file header. May be stale for
+   * the active segment.
+   */
   sizeBytes: number;
   /** The size of records that are the newest of their key. */
   liveBytes: number;
@@ -34,17 +37,17 @@ export interface Segment {
   deadPutBytes: number;
   /** The size of delete records. */
   tombstoneBytes: number;
-  /** The size of its hint file; 0 when there is none that covers the whole segment. */
+  /** The size of the hint file; 0 if no hint covers the entire segment. */
   hintBytes: number;
-  /** The lowest sequence in the file; Infinity when it has no record. */
+  /** The lowest sequence number in the file; Infinity if the file has no records. */
   minSequence: number;
-  /** Whether the whole file was synced. */
+  /** Whether the entire file was synced. */
   synced: boolean;
   /** Whether a merge found damage; intact records are still read. */
   damaged: boolean;
 }
 
-/** The statistics of an empty segment. */
+/** Creates a Segment for a file without records. */
 export function emptySegment(id: number, slot: number, file: File): Segment {
   return {
     id,
@@ -69,7 +72,7 @@ export function hintName(id: number): string {
   return `${String(id).padStart(6, "0")}.hint`;
 }
 
-/** The id in the name of a segment; undefined for other names. */
+/** Returns the id in a segment's file name, or undefined for other names. */
 export function segmentId(name: string): number | undefined {
   const match = /^(\d{6,9})\.log$/.exec(name);
   return match === null ? undefined : Number(match[1]);
@@ -90,17 +93,20 @@ export class SegmentTable {
   /** The highest id used so far. */
   #lastId = 0;
   liveBytes = 0;
-  /** Called when a segment gets its slot, and without an id when the slot is free again. */
+  /** Called when a segment is assigned a slot, and without an id when the slot is freed. */
   onSlot: (slot: number, id?: number) => void = () => {};
   /** Called with the id of a segment when nothing reads it any more. */
   onRemoved: (id: number) => void = () => {};
 
-  /** `found` is in the order of the manifest, with slots from 1. */
+  /** `found` must be in the order of the manifest, with consecutive slots starting at 1. */
   constructor(options: EngineOptions, found: readonly Segment[]) {
     this.#options = options;
     this.#listed = found;
     for (const segment of found) {
-      assert(segment.slot === this.#bySlot.length, "I3: slots are given in order");
+      assert(
+        segment.slot === this.#bySlot.length,
+        "I3: recovered segments must have consecutive slots",
+      );
       this.#bySlot.push(segment);
       this.#lastId = Math.max(this.#lastId, segment.id);
       this.liveBytes += segment.liveBytes;
@@ -112,7 +118,10 @@ export class SegmentTable {
     return this.#listed;
   }
 
-  /** Copies of the listed segments, with this size of the active one, for reads during writes. */
+  /**
+   * Returns copies of the listed segments, with `activeBytes` as the size of the active segment, so
+   * that they can be read while writes continue.
+   */
   asOf(activeBytes: number): Segment[] {
     const last = this.#listed.length - 1;
     return this.#listed.map((segment, i) =>
@@ -129,10 +138,10 @@ export class SegmentTable {
     return this.#retired;
   }
 
-  /** The segment of a slot that the index points into. */
+  /** Returns the segment in a slot that the index points to. */
   at(slot: number): Segment {
     const segment = this.#bySlot[slot];
-    assert(segment !== undefined, "I3: what is pointed into is there");
+    assert(segment !== undefined, "I3: the index points to an empty slot");
     return segment;
   }
 
@@ -142,11 +151,14 @@ export class SegmentTable {
     this.liveBytes += length;
   }
 
-  /** Counts a record as dead; with `isThere` false it was undone, and left the file. */
+  /**
+   * Counts a record as no longer live. If `isInFile` is false, the write was undone and its record
+   * removed from the file, so it does not count as dead either.
+   */
   addDead(segment: Segment, length: number, isThere: boolean): void {
     segment.liveBytes -= length;
     this.liveBytes -= length;
-    assert(segment.liveBytes >= 0, "I4: no more is dead than was live");
+    assert(segment.liveBytes >= 0, "I4: the live bytes of a segment became negative");
     if (isThere) segment.deadPutBytes += length;
   }
 
@@ -168,7 +180,7 @@ export class SegmentTable {
     } catch (cause) {
       segment.file.closeSync();
       this.#release(segment);
-      throw ioError(cause, `cannot list ${segment.file.path}`, segment.file.path);
+      throw ioError(cause, `cannot add ${segment.file.path} to the manifest`, segment.file.path);
     }
     return segment;
   }
@@ -187,7 +199,10 @@ export class SegmentTable {
     return segment;
   }
 
-  /** Removes an unlisted file of `createFile`; if that fails, the next open removes it. */
+  /**
+   * Removes a file from `createFile` that the manifest does not list. If that fails, the next open
+   * removes it.
+   */
   discard(segment: Segment): void {
     segment.file.closeSync();
     this.#release(segment);
@@ -206,7 +221,7 @@ export class SegmentTable {
     this.#list([...outputs, ...kept]);
   }
 
-  /** Writes the manifest before it changes the table. */
+  /** Writes the manifest, and only then changes the table. */
   #list(segments: readonly Segment[], closed = false): void {
     const entries = segments.map(({ id, sizeBytes }, i) => ({
       name: segmentName(id),
@@ -218,8 +233,8 @@ export class SegmentTable {
 
   /** Keeps a segment that is no longer listed for the snapshots that read it. */
   retire(segment: Segment): void {
-    assert(segment.liveBytes === 0, "I3: nothing points into a merged segment");
-    assert(!this.#listed.includes(segment), "I2: what is listed is not retired");
+    assert(segment.liveBytes === 0, "I3: cannot retire a segment that has live records");
+    assert(!this.#listed.includes(segment), "I2: cannot retire a segment that the manifest lists");
     this.#retired.push(segment);
   }
 
@@ -240,7 +255,7 @@ export class SegmentTable {
   }
 
   #release({ slot, liveBytes }: Segment): void {
-    assert(liveBytes === 0, "I4: what is let go of holds nothing live");
+    assert(liveBytes === 0, "I4: cannot free the slot of a segment that has live records");
     this.#bySlot[slot] = undefined;
     this.#freeSlots.push(slot);
     this.onSlot(slot);

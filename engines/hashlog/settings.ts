@@ -1,4 +1,4 @@
-// The settings of the engine, and its profiles.
+// The settings and profiles of the hashlog engine.
 
 import type { EngineProfile } from "../engine.ts";
 
@@ -8,7 +8,7 @@ export const HASHLOG_SETTINGS = {
     default: 128 * 1024 * 1024,
     min: 64 * 1024,
     max: 1024 * 1024 * 1024,
-    meaning: "largest segment file",
+    meaning: "maximum size of a segment file",
   },
   autoMerge: {
     kind: "boolean",
@@ -28,7 +28,7 @@ export const HASHLOG_SETTINGS = {
 export const HASHLOG_PROFILES: readonly EngineProfile[] = [
   {
     name: "more-space",
-    why: "merges copy less for each overwrite, but the store takes up to twice as much disk",
+    why: "merges copy less data per overwrite, but the store uses up to twice as much disk space",
     settings: { spacePercentMax: 300 },
   },
 ];

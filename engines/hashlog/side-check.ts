@@ -1,8 +1,9 @@
-// Checks the optional files of a hash log, hints and live.hint. An engine silently ignores damaged
-// ones; only this check of the whole folder reports them.
+// Checks the optional files of a hash log: the hint files and live.hint. The engine silently
+// ignores them if they are damaged; only this check, which is part of verifying a folder, reports
+// the damage.
 //
-// It reads them in pieces, unlike an open: a hint may be half as large as its segment, and
-// live.hint grows with the store.
+// Unlike recovery, it reads the files in chunks, because a hint may be half as large as its
+// segment, and live.hint grows with the store.
 
 import path from "node:path";
 import type { VerifyProblem } from "../engine.ts";
@@ -30,7 +31,7 @@ import { hintName, segmentId, segmentName } from "./segments.ts";
 
 interface SideReport {
   readonly problems: readonly VerifyProblem[];
-  /** The number of keys according to a file written at a clean close; undefined without one. */
+  /** The number of keys according to live.hint; undefined if there is no valid live.hint. */
   readonly keys: number | undefined;
 }
 
@@ -47,14 +48,21 @@ export function checkSideFiles(
   for (const name of fileSystem.listSync(dir)) {
     const id = name.endsWith(".hint") ? segmentId(name.replace(/\.hint$/, ".log")) : undefined;
     if (id === undefined || hintedBytes(fileSystem, dir, id) !== undefined) continue;
-    add(name, "the hint does not verify; opening reads its segment instead, and no data is lost");
+    add(
+      name,
+      "the hint file failed verification; opening the store scans its " +
+        "segment instead, and no data is lost",
+    );
   }
   const { keys, problem } = checkLiveFile(fileSystem, dir, listed);
   if (problem !== undefined) add(LIVE_NAME, problem);
   return { problems, keys };
 }
 
-/** The length of the segment that its hint covers; undefined when it is missing or damaged. */
+/**
+ * Returns the number of segment bytes that the hint covers, or undefined if the hint is missing or
+ * damaged.
+ */
 export function hintedBytes(fileSystem: FileSystem, dir: string, id: number): number | undefined {
   const filePath = path.join(dir, hintName(id));
   if (!fileSystem.existsSync(filePath)) return undefined;
@@ -100,8 +108,8 @@ interface LiveFacts {
 }
 
 /**
- * Checks that the file is intact, and belongs to the listed segments, if they are given. Its
- * content does not count for a store that was not closed.
+ * Checks that live.hint is intact and, if `listed` is given, that it belongs to these segments. Its
+ * content is ignored if the store was not closed cleanly.
  */
 function checkLiveFile(
   fileSystem: FileSystem,
@@ -121,7 +129,9 @@ function checkLiveFile(
       checksumFile(file, 0, end, LIVE_MAGIC) === wordsOf(file, end, 4)[0];
     if (!isWhole) {
       return {
-        problem: "it does not verify; opening compares all records instead, and no data is lost",
+        problem:
+          "the file failed verification; opening the store compares all " +
+          "records instead, and no data is lost",
       };
     }
     if (listed?.every(({ sizeBytes }) => sizeBytes !== undefined) !== true) return {};
@@ -131,12 +141,12 @@ function checkLiveFile(
       const name = segmentName(id!);
       const isListed = listed.some((entry) => entry.name === name && entry.sizeBytes === sizeBytes);
       if (!isListed || fingerprint !== fingerprintIn(fileSystem, dir, name, sizeBytes!)) {
-        return { problem: `it was made for another ${name}; remove it` };
+        return { problem: `the file was written for a different version of ${name}; remove it` };
       }
       at += (LIVE_SEGMENT_HEAD_WORDS + liveBitWords(sizeBytes!)) * 4;
     }
     if (at !== end || head[6] !== listed.length) {
-      return { problem: "it was made for other files than the manifest's; remove it" };
+      return { problem: "the file does not match the segments in the manifest; remove it" };
     }
     return { keys: head[4]! + head[5]! * 0x1_0000_0000 };
   } finally {
@@ -156,7 +166,7 @@ function fingerprintIn(fileSystem: FileSystem, dir: string, name: string, sizeBy
   }
 }
 
-/** Little-endian words; zeros after the end of the file. */
+/** Reads little-endian 32-bit words. Bytes past the end of the file read as zero. */
 function wordsOf(file: File, at: number, sizeBytes: number): Uint32Array {
   const { words, bytes } = newRecordBuffer(sizeBytes);
   if (at >= 0) file.readSync(bytes, 0, sizeBytes, at);

@@ -1,6 +1,6 @@
-// The base classes of abstract-level, with types that its own declarations lack: the constructors
-// of its iterators and snapshots, and the option `sync` of writes. Only types are added; at run
-// time these are the original classes.
+// The base classes of abstract-level, with types that are missing from its own declarations: the
+// constructors of its iterators and snapshots, and the option `sync` of writes. Only types are
+// added; at run time these are the original classes.
 
 import {
   type AbstractBatchOperation,
@@ -19,11 +19,11 @@ import {
 /** A key or a value in one of the three formats of abstract-level. */
 export type Stored = string | Uint8Array;
 export type LevelEntry = [Stored | undefined, Stored | undefined];
-/** The database of an iterator, a snapshot or a batch. */
+/** The database that owns an iterator, a snapshot or a batch. */
 export type Owner = AbstractLevel<Stored, unknown, unknown>;
 
 export interface SyncOption {
-  /** Makes the write durable before it is acknowledged, whatever the level. Default: false. */
+  /** Makes the write durable before it is acknowledged, at any durability level. Default: false. */
   readonly sync?: boolean | undefined;
 }
 

@@ -56,7 +56,7 @@ type ItemIterator<TBase> = new (
 /** Converts records to items that own their memory. */
 interface Take<T> {
   readonly item: (record: RangeReader) => T;
-  /** The size of all keys and values that were taken so far. */
+  /** Returns the size of all keys and values converted so far. */
   readonly countBytes: () => number;
 }
 
@@ -89,8 +89,8 @@ function iteratorOver<TBase, T>(
       options: IteratorOptions,
       snapshot: Snapshot | undefined,
     ) {
-      // Opened first: the base class registers the iterator with the database, which may close it
-      // even if construction fails.
+      // The reader is opened first, because the base constructor registers the iterator with the
+      // database, which may then close it even if construction fails.
       const reader = openReader(engine, readRange(options, keysOnly(options)), snapshot);
       super(db, options);
       this.#items = new ItemReader(reader, takeWith(options), options.signal);
@@ -121,7 +121,7 @@ function iteratorOver<TBase, T>(
   return ItemIteratorOverReader as unknown as ItemIterator<TBase>;
 }
 
-/** Opens a reader at once, so that it does not see later writes. */
+/** Opens a reader immediately, so that it does not see later writes. */
 function openReader(engine: Engine, range: ReadRange, snapshot: Snapshot | undefined): RangeReader {
   try {
     return new RangeReader(engine, range, snapshot);
@@ -168,14 +168,17 @@ class ItemReader<T> {
   readonly #take: Take<T>;
   readonly #signal: AbortSignal | undefined;
 
-  /** `take` converts the next record to an item, and must copy what it keeps. */
+  /** `converter` turns the next record into an item, and must copy any bytes that it keeps. */
   constructor(reader: RangeReader, take: Take<T>, signal: AbortSignal | undefined) {
     this.#reader = reader;
     this.#take = take;
     this.#signal = signal;
   }
 
-  /** The next item; undefined at the end. `most`, at least 1, is the rest of the limit. */
+  /**
+   * Returns the next item, or undefined at the end. `remaining`, at least 1, is the number of items
+   * that the iterator's limit still allows.
+   */
   next(most: number): MaybePromise<T | undefined> {
     if (this.#signal !== undefined) return this.#nextUnlessAborted(most);
     const reader = this.#reader;
@@ -192,8 +195,8 @@ class ItemReader<T> {
   }
 
   /**
-   * Reads up to `size` items, at least 1 and at most `most`; none at the end. It stops after the
-   * item with which their size exceeds `bytesMax`.
+   * Reads up to `size` items, where `size` is from 1 to `remaining`. Returns an empty array at the
+   * end. Stops after the item that brings their total size above `bytesMax`.
    */
   async nextv(size: number, most: number, bytesMax = Number.POSITIVE_INFINITY): Promise<T[]> {
     const endBytes = this.#take.countBytes() + bytesMax;

@@ -1,9 +1,12 @@
-// Converts errors of an engine to those of Level: a stable code of the form `LEVEL_...`, with the
-// EngineError, which has file and offset, as `cause`.
+// Converts engine errors to Level errors. A Level error has a stable code of the form `LEVEL_...`,
+// and its `cause` is the EngineError, which has the file and offset.
 
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 
-/** Codes of abstract-level where it has an equivalent one; the others are our own. */
+/**
+ * The codes of abstract-level where it has an equivalent; the remaining codes are specific to
+ * ringbench.
+ */
 const CODES: Readonly<Record<EngineErrorCode, string>> = {
   ENGINE_CORRUPTION: "LEVEL_CORRUPTION",
   ENGINE_LOCKED: "LEVEL_LOCKED",
@@ -41,7 +44,7 @@ export function levelError(error: unknown): unknown {
   return new LevelError(CODES[error.code], error.message, error);
 }
 
-/** Like `levelError`, for a write, whose limit may concern the key or the value. */
+/** Like `levelError`, but for a write, where ENGINE_LIMIT may refer to the key or to the value. */
 export function writeError(error: unknown, keyIsTooLong: boolean): unknown {
   if (error instanceof EngineError && error.code === "ENGINE_LIMIT" && !keyIsTooLong) {
     return new LevelError("LEVEL_INVALID_VALUE", error.message, error);
@@ -49,7 +52,10 @@ export function writeError(error: unknown, keyIsTooLong: boolean): unknown {
   return levelError(error);
 }
 
-/** Like `levelError`, for opening an iterator or a snapshot, whose limit is their number. */
+/**
+ * Like `levelError`, but for opening an iterator or a snapshot, where ENGINE_LIMIT means that too
+ * many are open.
+ */
 export function openingError(error: unknown): unknown {
   if (error instanceof EngineError && error.code === "ENGINE_LIMIT") {
     return new LevelError("LEVEL_TOO_MANY_OPEN", error.message, error);
@@ -57,7 +63,7 @@ export function openingError(error: unknown): unknown {
   return levelError(error);
 }
 
-/** The error of a read that was aborted by its signal. */
+/** Creates the error for a read that was aborted by its signal. */
 export function abortError(): LevelError {
   const error = new LevelError("LEVEL_ABORTED", "the operation was aborted");
   error.name = "AbortError";

@@ -1,5 +1,5 @@
-// The options of a database: those of abstract-level and those of the engine; and the manifest of
-// the database.
+// The options of a Level database, which combine those of abstract-level and those of the engine,
+// and the database's manifest (its `supports` object).
 
 import type { AbstractDatabaseOptions } from "abstract-level";
 import { checkOptions } from "../check-options.ts";
@@ -11,13 +11,16 @@ import { nodeFileSystem } from "../storage/machine.ts";
 import type { LevelManifest } from "./abstract.ts";
 import { LevelError } from "./level-error.ts";
 
-/** The options of an engine that users choose; `dir` is the location. */
+/**
+ * The engine options that users can set. `dir` is omitted because the database's location provides
+ * it.
+ */
 export type EngineChoices = Partial<Omit<EngineOptions, "dir" | "errorIfMissing">>;
 
 /**
- * `engine` is a name, a path or a package as for `openEngine`, or the module of an engine. The
- * other options are those of abstract-level, and those of an engine with its defaults: `durability`
- * (`os`), `cacheBytes` (32 MiB), `settings`, `writeGrouping` (`one`), and others.
+ * `engine` is a name, a path or a package as for `openEngine`, or an engine module. The other
+ * options are those of abstract-level, and the engine options with their usual defaults:
+ * `durability` (`os`), `cacheBytes` (32 MiB), `settings`, `writeGrouping` (`one`), and others.
  */
 export interface RingbenchLevelOptions<K, V> extends AbstractDatabaseOptions<K, V>, EngineChoices {
   readonly engine: string | EngineModule;
@@ -55,10 +58,15 @@ export function levelOptions<K, V>(
   return Object.fromEntries(Object.entries(options).filter(([key]) => !ours.has(key)));
 }
 
-/** Lock files and unfinished files, which are no data. */
+/**
+ * Matches directory entries that do not count as data: lock files, lost+found and temporary files.
+ */
 const NO_DATA = /^(?:LOCK|LOCK-journal|lost\+found|.*\.tmp)$/;
 
-/** The abilities that an engine given by name must have, as it is not loaded yet. */
+/**
+ * The capabilities that an engine given by name must have, because the manifest is created before
+ * the engine is loaded.
+ */
 const EXPECTED = [
   "scan",
   "snapshot",
@@ -69,8 +77,8 @@ const EXPECTED = [
 ] as const;
 
 /**
- * The manifest of a database. An engine given by name is assumed to have the abilities of our own;
- * `openByName` checks this.
+ * Creates the manifest of a database. An engine given by name is assumed to have the capabilities
+ * of the built-in engines; `openByName` checks this.
  */
 export function manifestOf(supports: Capabilities | undefined): LevelManifest {
   const snapshots = supports?.snapshot ?? true;
@@ -111,7 +119,7 @@ export async function openLevelEngine(
     return await engine.open(completeOptions(given));
   } catch (error) {
     if (!(error instanceof EngineError) || error.code !== "ENGINE_NOT_FOUND") throw error;
-    const what = `${location} does not exist as a database of engine ${name}`;
+    const what = `no ${name} database exists at ${location}`;
     const why = `${what}, and createIfMissing is false`;
     throw new LevelError("LEVEL_DATABASE_NOT_FOUND", why, error);
   }
@@ -124,8 +132,9 @@ async function openByName(name: string, given: Parameters<typeof openEngine>[1])
   await engine.close();
   throw new LevelError(
     "LEVEL_NOT_SUPPORTED",
-    `engine ${name} lacks ${missing.join(", ")}; give its module (loadEngine("${name}")) ` +
-      "instead of its name, so that `supports` of the database can say so",
+    `engine ${name} does not support ${missing.join(", ")}; pass its ` +
+      `module (loadEngine("${name}")) instead of its name, so that the ` +
+      "database's `supports` can reflect this",
   );
 }
 

@@ -4,9 +4,9 @@
 // Write path (`put`, `delete`, `batch`, `clear`):
 //   1. encode     keys and values into reused buffers
 //   2. engine     put, delete or batch, acknowledged at the engine's durability
-//   3. sync       a flush, if requested and the durability is below `group`
-// Read path (`get`, `getNow`, `getMany`): encode the key, ask the engine, and return its answer
-// without copying it, as the caller already owns it.
+//   3. sync a flush, if requested and the durability is below `group` Read path (`get`, `getNow`,
+// `getMany`): encode the key, call the engine, and return its result without copying it, as the
+// caller already owns it.
 //
 // Invariants:
 //  I1. The engine is closed only when no call to it is running.
@@ -23,7 +23,7 @@ import { type Format, present, TextEncoding } from "./text.ts";
 
 /** The number of keys that `clear` deletes per batch. */
 const CLEAR_KEYS = 1000;
-/** A larger batch is not reused. */
+/** A batch larger than this is not reused, so that its memory is freed. */
 const KEPT_BATCH_BYTES_MAX = 1024 * 1024;
 
 /** An operation of `batch` from abstract-level; deletions have no value. */
@@ -34,7 +34,7 @@ export interface LevelOperation {
 }
 
 export interface ClearRange extends RangeOptions {
-  /** -1 means all. Never 0. */
+  /** The maximum number of keys to delete; -1 means no limit. Never 0. */
   readonly limit: number;
   readonly snapshot?: unknown;
 }
@@ -54,7 +54,10 @@ export class LevelStore {
     this.#syncNeedsFlush = engine.durability === "memory" || engine.durability === "os";
   }
 
-  /** The value in the given format, or undefined; `snapshot` is the user's option. */
+  /**
+   * Returns the value in the given format, or undefined. `snapshot` is the option as the user
+   * passed it.
+   */
   get(key: Stored, format: Format, snapshot: unknown): MaybePromise<Stored | undefined> {
     const value = this.#read(key, snapshot);
     if (value instanceof Promise) {
@@ -69,7 +72,10 @@ export class LevelStore {
     if (value === undefined) return undefined;
     if (!(value instanceof Promise)) return present(value, format);
     value.catch(() => {});
-    throw new LevelError("LEVEL_NOT_SUPPORTED", `${this.engine.name} cannot answer getSync()`);
+    throw new LevelError(
+      "LEVEL_NOT_SUPPORTED",
+      `engine ${this.engine.name} reads asynchronously and does not support getSync(); use get()`,
+    );
   }
 
   async getMany(
@@ -162,7 +168,7 @@ export class LevelStore {
    */
   async close(): Promise<void> {
     while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
-    assert(this.#underWay.size === 0, "I1: no call is under way");
+    assert(this.#underWay.size === 0, "I1: cannot close the engine while calls are in flight");
     if (this.#hasLetGo) return;
     this.#hasLetGo = true;
     try {
@@ -193,7 +199,7 @@ export class LevelStore {
     await this.engine.flush();
   }
 
-  /** Keeps the engine open until the promise settles, and converts its error to one of Level. */
+  /** Keeps the engine open until the promise settles, and converts its error to a LevelError. */
   async #track<T>(promise: Promise<T>): Promise<T> {
     this.#underWay.add(promise);
     try {
@@ -243,20 +249,24 @@ export class LevelSnapshot extends SnapshotBase {
   readonly #snapshot: Snapshot;
 
   constructor(options: object, engine: Engine) {
-    // Created first: the base class registers it with the database, which may close it at once.
+    // The engine's snapshot is created first, because the base constructor registers this object
+    // with the database, which may close it immediately.
     const snapshot = engine.snapshot();
     super(options);
     this.#engine = engine;
     this.#snapshot = snapshot;
   }
 
-  /** The engine's snapshot for the `snapshot` option of a read; undefined if there is none. */
+  /**
+   * Returns the engine's snapshot for the `snapshot` option of a read, or undefined if the option
+   * is not set.
+   */
   static engineSnapshot(option: unknown, engine: Engine): Snapshot | undefined {
     if (option === undefined || option === null) return undefined;
     if (option instanceof LevelSnapshot && option.#engine === engine) return option.#snapshot;
     throw new LevelError(
       "LEVEL_NOT_SUPPORTED",
-      "the snapshot is not of this database: take one with its snapshot()",
+      "the snapshot does not belong to this database; create one with db.snapshot()",
     );
   }
 

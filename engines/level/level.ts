@@ -1,11 +1,11 @@
-// `ringbench/level` provides our engines as Level databases. RingbenchLevel corresponds to
+// `ringbench/level` exposes ringbench's engines as Level databases. RingbenchLevel corresponds to
 // classic-level, but works with any engine, and has the API and the behaviour of abstract-level.
 // Methods with an underscore are called by abstract-level, which has already checked the arguments
 // and the state, and encoded keys and values.
 //
 // Invariants:
 //  I1. The store, with its open engine, exists exactly while the status is `open` or `closing`.
-//      After a failed close it remains until the next one.
+//      After a failed close it remains until the next call to `close`.
 
 import path from "node:path";
 import type { AbstractChainedBatch } from "abstract-level";
@@ -83,7 +83,7 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
   }
 
   /**
-   * Compacts the whole store, since engines cannot compact a range. `start` and `end` are required
+   * Compacts the entire store, since engines cannot compact a range. `start` and `end` are required
    * for compatibility with classic-level. Resolves when the compaction is complete.
    */
   async compactRange<A = K>(start: A, end: A): Promise<void> {

@@ -3,9 +3,9 @@
 //
 // Steps of `advance`:
 //   1. pause      After many records, let the event loop run.
-//   2. cursor     Open one if there is none. The first one is limited to few records, since most
-//                 callers need only one or two after a seek; the next one has no such limit.
-//   3. chunk      Read the next chunk of the cursor. Without one, the range has ended.
+//   2. cursor Open one if there is none. The first cursor is limited to a few records, since most
+//                 callers need only one or two after a seek; the next cursor has no such limit.
+//   3. chunk      Read the next chunk of the cursor. If there is none, the range has ended.
 //
 // Invariants:
 //  I1. Every cursor reads the reader's initial snapshot, also after a seek.
@@ -17,7 +17,7 @@ import assert from "node:assert";
 import type { Cursor, Engine, MaybePromise, ScanChunk, Snapshot } from "../engine.ts";
 import { turn } from "../storage/machine.ts";
 
-/** The event loop gets a turn after this many records. */
+/** The reader yields to the event loop after this many records. */
 const RECORDS_PER_TURN = 1000;
 
 export interface ReadRange {
@@ -42,7 +42,7 @@ export class RangeReader {
   readonly #upperInclusive: boolean;
   readonly #snapshot: Snapshot | undefined;
   readonly #ownsSnapshot: boolean;
-  /** The start of the next cursor, instead of the bound. */
+  /** The key at which the next cursor starts; if set, it overrides the range's bound. */
   #from: Uint8Array | undefined;
   #fromInclusive = true;
   #cursor: Cursor | undefined;
@@ -84,13 +84,13 @@ export class RangeReader {
 
   /** The key of the next record. A view, valid until the next `advance`, `seek` or `close`. */
   key(): Uint8Array {
-    assert(this.ready, "I3: there is a record");
+    assert(this.ready, "I3: no record is ready; call advance() first");
     return this.#chunk!.key(this.#position);
   }
 
   /** The value of the next record, empty with `keysOnly`. A view, like the key. */
   value(): Uint8Array {
-    assert(this.ready, "I3: there is a record");
+    assert(this.ready, "I3: no record is ready; call advance() first");
     return this.#chunk!.value(this.#position);
   }
 
@@ -99,9 +99,10 @@ export class RangeReader {
   }
 
   /**
-   * Fetches more records when none is ready; if there is still none afterwards, the range has
-   * ended. `wanted` is the number needed now, `most` the maximum ever needed; both are at least 1,
-   * and `most` may be Infinity. Undefined when it completed synchronously.
+   * Fetches more records if none is ready; if there is still none afterwards, the range has ended.
+   * `wanted` is the number of records needed now, and `remaining` the most that will ever be
+   * needed. Both are at least 1, and `remaining` may be Infinity. Returns undefined if it completed
+   * synchronously.
    */
   advance(wanted: number, most: number): Promise<void> | undefined {
     if (this.ready || this.#atEnd) return undefined;
@@ -154,7 +155,7 @@ export class RangeReader {
   }
 
   #openCursor(limit: number): Cursor {
-    assert(this.#cursor === undefined, "I2: one cursor at a time");
+    assert(this.#cursor === undefined, "I2: a cursor is already open");
     this.#isFirstCursor = false;
     this.#cursorLeft = limit;
     const from = this.#from;
@@ -175,7 +176,7 @@ export class RangeReader {
   }
 
   #take(chunk: ScanChunk | undefined): void {
-    assert(!this.ready, "I2: a chunk is read before the next");
+    assert(!this.ready, "I2: the previous chunk has unread records");
     this.#chunk = chunk;
     this.#position = 0;
     this.#count = chunk?.count ?? 0;

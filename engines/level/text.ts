@@ -1,8 +1,9 @@
 // Converts keys and values between strings and UTF-8.
 //
-// Strings are encoded into one reused buffer, and the engine gets a view of it, which rule R2 of
-// the contract allows. For short strings the views are cached by length, so that a key needs no
-// allocation. Measured on Node 26, 16 characters: 30 ns, where `Buffer.from` takes 100.
+// Strings are encoded into one reused buffer, and the engine gets a view of it, which is safe
+// because engines copy their arguments (rule R2 in engines/engine.ts). For short strings the views
+// are cached by length, so that a key needs no allocation. On Node 26, encoding 16 characters takes
+// 30 ns this way, and 100 ns with `Buffer.from`.
 //
 // Invariants:
 //  I1. A view of the shared buffer is valid until the next `encode` of the same encoder.
@@ -21,18 +22,18 @@ export class TextEncoding {
   readonly #shared = Buffer.from(new ArrayBuffer(SHARED_BYTES));
   readonly #views: (Uint8Array | undefined)[] = new Array(KEPT_VIEWS).fill(undefined);
 
-  /** The bytes of a key or value. Binary data is returned unchanged; for strings see I1. */
+  /** Returns the bytes of a key or value. Binary data is returned unchanged; for strings see I1. */
   encode(data: string | Uint8Array): Uint8Array {
     if (typeof data !== "string") return data;
     if (data.length * BYTES_PER_UNIT_MAX > SHARED_BYTES) return Buffer.from(data);
     const length = this.#shared.write(data);
-    assert(length <= SHARED_BYTES, "I1: the string is in the shared buffer");
+    assert(length <= SHARED_BYTES, "I1: the encoded string does not fit in the shared buffer");
     if (length >= KEPT_VIEWS) return this.#shared.subarray(0, length);
     return (this.#views[length] ??= this.#shared.subarray(0, length));
   }
 }
 
-/** Encodes or copies the data to memory of its own. */
+/** Encodes a string, or copies bytes, into newly allocated memory. */
 export function copyBytes(data: string | Uint8Array): Uint8Array {
   // `Buffer.from` copies; `slice` of a Buffer does not.
   return typeof data === "string" ? Buffer.from(data) : Buffer.from(data);
@@ -46,13 +47,19 @@ export function present(bytes: Uint8Array, format: Format): string | Uint8Array 
   return format === "utf8" ? wrapped.toString() : wrapped;
 }
 
-/** Converts records from chunks, whose bytes are only valid for a short time. */
+/**
+ * Copies or decodes keys and values from scan chunks, whose bytes are valid only until the next
+ * call on the cursor.
+ */
 export class BorrowedBytes {
-  /** A buffer over the memory of the last chunk, which probably has the next record too. */
+  /**
+   * A Buffer over the memory of the last chunk, cached because the next record is probably in the
+   * same memory.
+   */
   #wrapped = NO_BUFFER;
   takenBytes = 0;
 
-  /** A string, or a copy of the bytes. */
+  /** Returns the bytes as a string or as a copy, depending on `format`. */
   take(bytes: Uint8Array, format: Format): string | Uint8Array {
     this.takenBytes += bytes.length;
     if (format === "utf8") {

@@ -1,83 +1,86 @@
-// What a compaction policy is: it decides which tables of an `lsm` store are merged next, and into
-// which level. The store does the rest: it adds what overlaps there, merges, and decides which old
-// versions and deletes may go. Where nothing overlaps, it moves tables without reading them.
+// The compaction policy interface. A policy decides which tables of an `lsm` store are merged next,
+// and into which level. The store does the rest: it adds the overlapping tables of the target
+// level, performs the merge, and decides which old versions and tombstones can be dropped. Tables
+// that overlap nothing are moved without being rewritten.
 //
 // Rules:
-//  P1. A plan names tables of one level of the tree that it got, each once, and writes to that
-//      level or a deeper one.
-//  P2. Tables of level 0 that are merged are neighbours in age. If they move down, all older ones
-//      that overlap them do too.
-//  P3. Without new writes the plans end.
-//  P4. When no plan is due, level 0 has at most `runs` tables.
+//  P1. A plan selects distinct tables from one level of the given tree, and writes to that level or
+//      a deeper one.
+//  P2. The level 0 tables of a plan are adjacent in age. If they move down, the plan also includes
+//      all older level 0 tables that overlap them.
+//  P3. Without new writes, the policy eventually stops returning plans.
+//  P4. When the policy returns no plan, level 0 has at most `runs` tables.
 
 import { compareKeys } from "../storage/keys.ts";
 
-/** A table as plain data. Its keys are copies, the same ones in each call. */
+/** A table as plain data. Its keys are copies, which are reused across calls to the policy. */
 export interface PolicyTable {
   readonly id: number;
   readonly bytes: number;
   readonly keys: number;
-  /** How many of the entries are deletes. */
+  /** The number of entries that are tombstones. */
   readonly deletes: number;
   /** The first key. */
   readonly smallest: Uint8Array;
   /** The last key. */
   readonly largest: Uint8Array;
-  /** The number of writes since its newest entry, up to the newest entry of any table. */
+  /** The number of writes between this table's newest entry and the newest entry of any table. */
   readonly age: number;
 }
 
-/** The tables of a store, and its settings by their own names. */
+/** The tables of a store, and the `lsm` settings that are relevant to a policy. */
 export interface PolicyTree {
   /**
-   * Seven levels. In level 0 each table is a sorted run, the newest first. Every other level is one
-   * run: its tables ascend, and have no key in common.
+   * The seven levels. In level 0, each table is a sorted run, newest first. Every other level is a
+   * single run: its tables are in ascending key order and do not overlap.
    */
   readonly levels: readonly (readonly PolicyTable[])[];
   /** How many times larger a level may be than the one above. */
   readonly sizeRatio: number;
-  /** About the size of a new table in level 0, before compression. */
+  /** The approximate size of a new table in level 0, before compression. */
   readonly memtableBytes: number;
   /** The number of tables in level 0, or of runs of similar size, that makes a merge worthwhile. */
   readonly level0Trigger: number;
-  /** The largest size of level 1. */
+  /** The maximum size of level 1. */
   readonly levelBaseBytes: number;
 }
 
 export interface CompactionChoice {
   /** The ids of the tables to merge. */
   readonly tables: readonly number[];
-  /** The level of the result. */
+  /** The level that the merged tables are written to. */
   readonly toLevel: number;
 }
 
 export interface CompactionPolicy {
   readonly name: string;
   /**
-   * The most tables that level 0 has once no plan is due, from 1 to 20. Writes slow down when it
-   * has more (at least 12), and stop at twice as many.
+   * The maximum number of tables in level 0 when no compaction is due, from 1 to 20. Writes slow
+   * down when level 0 has more tables than this (and at least 12), and stop at twice the slowdown
+   * threshold.
    */
   readonly runs: number;
   /**
-   * Whether all tables stay in level 0, also when `compact()` merges everything. Then
+   * Whether all tables stay in level 0, even when `compact()` merges everything. If true,
    * `spacePercentMax` has no effect. Default: false.
    */
   readonly onlyRuns?: boolean;
   /**
-   * Returns what to merge next, or undefined. Called after each flush and each merge, on the thread
-   * that writes, so it should take less than a millisecond.
+   * Returns the tables to merge next, or undefined if no compaction is due. It is called on the
+   * writer thread after each flush and each merge, so it should take less than a millisecond.
    */
   plan(tree: PolicyTree): CompactionChoice | undefined;
-  /** Estimates the bytes to be merged for `stats()`. Default: those of the next plan. */
+  /** Estimates the bytes that await compaction, for `stats()`. Default: the next plan's size. */
   debtBytes?(tree: PolicyTree): number;
 }
 
 type KeyedTable = Pick<PolicyTable, "id" | "smallest" | "largest">;
 
 /**
- * Returns how a plan breaks P1 or P2, such as "P1: it names table 7 twice"; otherwise undefined.
+ * Describes how a plan violates P1 or P2, such as "P1: the plan lists table 7 twice". Returns
+ * undefined for a valid plan.
  *
- * @param levels those that the policy got, in a copy that it could not change
+ * @param levels a private copy of the levels that were passed to the policy
  */
 export function brokenRule(
   levels: readonly (readonly KeyedTable[])[],
@@ -86,22 +89,25 @@ export function brokenRule(
   const { tables, toLevel } = choice;
   if (!Array.isArray(tables) || tables.length === 0) {
     const isPromise = typeof (choice as { then?: unknown }).then === "function";
-    return `P1: ${isPromise ? "it is a promise" : "it names no tables"}, not {tables, toLevel}`;
+    return (
+      `P1: ${isPromise ? "the plan is a promise" : "the plan lists no tables"}; return ` +
+      "{tables, toLevel}"
+    );
   }
   const ids = new Set<number>();
   for (const id of tables) {
-    if (ids.has(id)) return `P1: it names table ${id} twice`;
+    if (ids.has(id)) return `P1: the plan lists table ${id} twice`;
     ids.add(id);
   }
   const level = levels.findIndex((all) => all.some(({ id }) => id === tables[0]));
   const chosen = (levels[level] ?? []).filter(({ id }) => ids.has(id));
   if (chosen.length < ids.size) {
     const other = tables.find((id) => !chosen.some((table) => table.id === id));
-    const where = level < 0 ? "the tree" : `level ${level}, where table ${tables[0]} is`;
+    const where = level < 0 ? "the tree" : `level ${level}, which holds table ${tables[0]}`;
     return `P1: table ${other} is not in ${where}`;
   }
   if (!Number.isInteger(toLevel) || toLevel < level || toLevel >= levels.length) {
-    return `P1: it writes tables of level ${level} to level ${toLevel}`;
+    return `P1: the plan writes tables of level ${level} to level ${toLevel}`;
   }
   return level === 0 ? brokenAge(levels[0]!, chosen, toLevel > 0) : undefined;
 }
@@ -113,10 +119,13 @@ function brokenAge(
 ): string | undefined {
   const end = runs.indexOf(chosen.at(-1)!) + 1;
   const between = runs.slice(runs.indexOf(chosen[0]!), end).find((run) => !chosen.includes(run));
-  if (between !== undefined) return `P2: it leaves out table ${between.id} between others in age`;
+  if (between !== undefined)
+    return `P2: the plan skips table ${between.id}, whose age is between those of selected tables`;
   if (!movesDown) return undefined;
   const older = runs.slice(end).find((run) => chosen.some((each) => overlaps(run, each)));
-  return older && `P2: it leaves out table ${older.id}, which is older and overlaps others`;
+  return (
+    older && `P2: the plan omits table ${older.id}, which is older and overlaps a selected table`
+  );
 }
 
 function overlaps(left: KeyedTable, right: KeyedTable): boolean {

@@ -8,12 +8,14 @@ export function lsmProfiles(cacheBytes: number): readonly EngineProfile[] {
   return [
     {
       name: "tiered",
-      why: "writes are merged less often, but reads ask more tables, and it needs more disk",
+      why:
+        "less write amplification, but reads check more tables and " +
+        "the store needs more disk space",
       settings: { compaction: "tiered" },
     },
     {
       name: "lazy-leveled",
-      why: "writes are merged less often with about the same disk, but reads ask more tables",
+      why: "less write amplification with about the same disk space, but reads check more tables",
       settings: { compaction: "lazy-leveled" },
     },
     {
@@ -28,12 +30,12 @@ export function lsmProfiles(cacheBytes: number): readonly EngineProfile[] {
     },
     {
       name: "fuse",
-      why: "gets read fewer tables in vain, but filters take longer to build",
+      why: "fewer filter false positives for gets, but filters take longer to build",
       settings: { filter: "fuse" },
     },
     {
       name: "no-compression",
-      why: "reads and merges need less processor time, but data that compress take more disk",
+      why: "reads and merges use less CPU time, but compressible data takes more disk space",
       settings: { compress: false },
     },
     ...memtableProfiles({

@@ -1,8 +1,9 @@
-// Reads a tree in a thread that has not opened it. Memtables are in memory that the threads share;
-// tables are opened here; their blocks are in a cache that the threads share, or all blocks of a
-// table are in an image that they share. The owner tells when any of this changes.
+// Reads a tree from a thread other than the one that opened the store (the owner). Memtables live
+// in shared memory. Each reader opens the table files itself, but blocks come from a shared cache,
+// or from a shared image that holds all decompressed blocks of a table. The owner sends an update
+// whenever any of these change.
 //
-// The owner never reuses the memory of a memtable that this thread may read.
+// The owner never reuses the memory of a memtable that this thread may still read.
 
 import type { Engine, EngineHandle } from "../engine.ts";
 import { openCached } from "../storage/file-cache.ts";
@@ -21,19 +22,19 @@ import { valueFilePath } from "./value-file.ts";
 import { ValueFiles } from "./value-reader.ts";
 import { TreeVersion } from "./version.ts";
 
-/** Both lists together, since a flush takes from one what it adds to the other. */
+/** Memtables and tables are sent together, because a flush moves data from one to the other. */
 export interface TreeNews {
-  /** The newest first. */
+  /** The memtables, newest first. */
   readonly memtables: readonly {
     readonly memory: SharedArrayBuffer;
     readonly slots: Uint32Array;
   }[];
   readonly levels: readonly (readonly TableFacts[])[];
-  /** Of the unpacked tables, by their ids. */
+  /** The images of fully decompressed tables, by table id. */
   readonly images: ReadonlyMap<number, TableImageParts>;
-  /** For the cache of this thread. */
+  /** The size of this thread's private block cache. */
   readonly cacheBytes: number;
-  /** The cache of all threads. */
+  /** The block cache shared by all threads. */
   readonly blocks: SharedBlocksMemory | undefined;
 }
 
@@ -52,13 +53,14 @@ class LsmReader extends FollowingReader<TreeNews> {
   readonly #values: ValueFiles;
   #memtables: readonly SharedMemtable[] = [];
   #version = TreeVersion.empty(() => {});
-  /** Whether a table could not be opened, because it is gone since. */
+  /** Whether a table could not be opened because the owner deleted it after the last update. */
   #isBehind = false;
 
   constructor(handle: EngineHandle, owner: OwnerLink) {
     super("lsm", handle, owner);
     this.#dir = handle.options.dir;
-    // The owner unpacks a table for all threads. One that has closed the store needs no answer.
+    // Request that the owner decompress a hot table for all threads. The request fails if the owner
+    // has closed the store, which is harmless.
     this.#cache.onWanted = ({ facts }) => {
       owner.send({ kind: "hot", part: facts.id }).catch(() => {});
     };
@@ -138,7 +140,7 @@ class LsmReader extends FollowingReader<TreeNews> {
       if (!image.isPut(offset)) return undefined;
       const start = image.valueStart(offset);
       const length = image.valueLength(offset);
-      // After a failed write is undone, other bytes take the place of its header.
+      // After a failed write is rolled back, its header may be overwritten with other bytes.
       if (start + length > image.capacityBytes) return FollowingReader.again;
       return this.#pool.copy(image.buffer.bytes, start, length);
     }

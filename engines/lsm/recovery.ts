@@ -1,14 +1,14 @@
-// Opens the files of a store.
+// Opens and recovers the files of a store.
 //
 // Steps:
-//  1. Read the manifest, which lists value files, tables and logs. A missing file or a different
-//     length is damage.
-//  2. Read and verify the tail of each table. Index, filter and blocks are verified when they are
-//     used.
+//  1. Read the manifest, which lists value files, tables and logs. A missing file or an unexpected
+//     length is reported as corruption.
+//  2. Read and verify the tail of each table. The index, filter and blocks are verified when they
+//     are used.
 //  3. Scan each log, verify every record, and build a memtable. Only the last log may have a torn
 //     tail.
-//  4. If every file is sound, cut off the torn tail, and remove files that the manifest does not
-//     list. Before that nothing is changed.
+//  4. If every file is valid, truncate the torn tail and remove files that the manifest does not
+//     list. Nothing is modified before this step.
 
 import path from "node:path";
 import type { Durability, EngineOptions } from "../engine.ts";
@@ -30,7 +30,7 @@ import { readFacts, type TableFacts } from "./table-file.ts";
 import { valueFileName } from "./value-file.ts";
 import { LEVELS_MAX } from "./version.ts";
 
-/** A folder has the newest format of the tables that it has had (table-file.ts). */
+/** A store's format version is the newest table format it has ever contained (table-file.ts). */
 export const LSM_IDENTITY: FolderIdentity = { engine: "lsm", format: 1, formatMax: 3 };
 
 interface RecoveredTable {
@@ -60,7 +60,7 @@ export function logName(id: number): string {
   return `${String(id).padStart(6, "0")}.log`;
 }
 
-/** Throws EngineError, with every file closed. `imageBytes` is the maximum size of a memtable. */
+/** Closes all files and throws EngineError on failure. `imageBytes` is the memtable size limit. */
 export function recoverStore(options: EngineOptions, imageBytes: number): RecoveredStore {
   const listed = listedFiles(options, (name) => fileId(name) !== undefined);
   const opened: File[] = [];
@@ -100,7 +100,11 @@ class Recovery {
     const { fileSystem, dir } = this.#options;
     const id = fileId(entry.name);
     if (id === undefined) {
-      throw corruption(path.join(dir, MANIFEST_NAME), 0, `it lists a file named ${entry.name}`);
+      throw corruption(
+        path.join(dir, MANIFEST_NAME),
+        0,
+        `the manifest lists an unexpected file ${entry.name}`,
+      );
     }
     checkListed(fileSystem, dir, entry);
     this.#lastId = Math.max(this.#lastId, id);
@@ -119,8 +123,9 @@ class Recovery {
   }
 
   /**
-   * Syncs the logs. After a killed process their records may be only in the kernel, but the
-   * manifest is about to list them, and a flush to promise them.
+   * Truncates the torn tail and syncs the logs. After a process is killed, their records may exist
+   * only in the page cache, but the manifest is about to list them and a flush will report them as
+   * durable.
    */
   makeLogsSafe(): void {
     const last = this.#memtables.at(-1);
@@ -146,10 +151,13 @@ class Recovery {
 
   #takeTable(file: File, id: number, level: number): void {
     const facts = readFacts(file, id);
-    if (!(level >= 0 && level < LEVELS_MAX)) throw corruption(file.path, 0, `level ${level}`);
+    if (!(level >= 0 && level < LEVELS_MAX))
+      throw corruption(file.path, 0, `invalid level ${level}`);
     const unlisted = facts.valueUses.find((use) => !this.#valueFiles.has(use.id));
     if (unlisted !== undefined) {
-      const what = `it does not list ${valueFileName(unlisted.id)}, which ${file.path} needs`;
+      const what =
+        `the manifest does not list ${valueFileName(unlisted.id)}, which ${file.path} ` +
+        "references";
       throw corruption(path.join(this.#options.dir, MANIFEST_NAME), 0, what);
     }
     this.#tables.push({ file, facts, level });
@@ -183,7 +191,7 @@ class Recovery {
   }
 }
 
-/** Returns the sequence of a record; 0 for a sync mark, whose field holds an offset. */
+/** Returns the sequence number of a record, or 0 for a sync mark, which stores an offset there. */
 function sequenceOf(image: LogImage, offset: number): number {
   return image.isRecord(offset) ? sequenceAt(image.buffer, offset) : 0;
 }

@@ -1,51 +1,51 @@
-// The records that a scan of the tree returns at a time, and the key that it has reached.
+// Buffers one chunk of scan results, and tracks the key that the scan has reached.
 //
-// Values are copied, since the caller may write into what it got. Where a scan takes many records
-// of a block, the block is copied as a whole, which costs as much as a few of its values.
+// Values are copied, because the caller may modify them. When a scan takes many records from a
+// block, the entire block is copied, which costs about as much as copying a few of its values.
 //
-// A record comes in two steps (`setCurrentKey`, then `push`), or in one (`pushEntry`).
+// A record is added either in two steps (`setCurrentKey`, then `push`) or in one (`pushEntry`).
 //
 // Invariants:
-//  I1. The current key, if there is one, is that of the last record, or stands behind everything
-//      else.
+//  I1. The current key, if any, is either the key of the last record or the last item in the
+//      buffer.
 
 import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
 import { copyBytes } from "../storage/record.ts";
 import type { EntryRun } from "./block.ts";
 
-/** So many values of a block are copied one by one, which suits a short scan. */
+/** This many values of a block are copied individually first, which is cheaper for short scans. */
 const SINGLE_VALUES = 3;
-/** Larger blocks are never copied as a whole: a scan may want little of them. */
+/** Larger blocks are never copied in full, because a scan may need only a small part of them. */
 const WHOLE_BYTES_MAX = 16 * 1024;
-/** Growing is dear beside a scan of a few dozen records, so that has room after the first time. */
+/** Growing the buffer is expensive for a scan of a few dozen records, so one step must suffice. */
 const GROWTH = 4;
 const GROWN_BYTES_MIN = 32 * 1024;
 const PLACES_GROWTH = 16;
 const PLACE_WORDS = 4;
-/** An array as small as this is in the heap of V8. */
+/** The initial capacity in records: V8 allocates a typed array this small on its own heap. */
 const SMALL_RECORDS = 4;
 
 export class ScanRecords implements ScanChunk {
   count = 0;
-  /** The size of keys and values. */
+  /** The total size of the keys and values. */
   byteLength = 0;
-  /** The key at which the last chunk ended; undefined before the first. */
+  /** The key at which the previous chunk ended; undefined during the first chunk. */
   lastKey: Uint8Array | undefined;
   // Small at first, so that a seek that reads one record allocates little.
   #bytes = new Uint8Array(256);
-  /** Kept, as reading it from the array takes longer than making a view. */
+  /** Caches `#bytes.buffer`, because that getter is slower than creating a view. */
   #memory = this.#bytes.buffer;
   #used = 0;
-  /** For each record where its key and its value begin, each followed by its length. */
+  /** Four 32-bit words per record: key offset, key length, value offset and value length. */
   #places = new Uint32Array(SMALL_RECORDS * PLACE_WORDS);
   #currentStart = 0;
-  /** -1 before the first key. */
+  /** The length of the current key, or -1 if there is no current key. */
   #currentLength = -1;
-  /** Tells which copies of blocks are still there. */
+  /** Incremented by `clear`, which invalidates the block copies made for earlier chunks. */
   #generation = 1;
 
-  /** Ends a chunk that others follow. */
+  /** Saves the last key of a chunk, so that the next chunk can resume after it. */
   finish(): void {
     const last = PLACE_WORDS * (this.count - 1);
     const isCurrent = this.#currentLength >= 0;
@@ -54,7 +54,7 @@ export class ScanRecords implements ScanChunk {
     this.lastKey = this.#bytes.slice(start, start + length);
   }
 
-  /** Removes the records, and returns to the last key, which the caller may have overwritten. */
+  /** Removes all records, and restores the last key, whose bytes the caller may have modified. */
   clear(): void {
     this.#used = 0;
     if (this.lastKey !== undefined) this.#copy(this.lastKey, 0, this.lastKey.length);
@@ -68,33 +68,35 @@ export class ScanRecords implements ScanChunk {
     if (this.#currentLength !== length) return false;
     const bytes = this.#bytes;
     const from = this.#currentStart;
-    // Neighbours in the order of keys differ at their ends.
+    // Compare from the end, where adjacent keys are most likely to differ.
     for (let i = length - 1; i >= 0; i--) if (bytes[from + i] !== keys[start + i]) return false;
     return true;
   }
 
   setCurrentKey(keys: Uint8Array, start: number, length: number): void {
-    // The place of a key without a record is used again (I1).
+    // Reuse the space of a current key that has no record (I1).
     const isLast = this.#used === this.#currentStart + this.#currentLength;
     if (isLast && !this.#hasRecord) this.#used = this.#currentStart;
     this.#currentStart = this.#copy(keys, start, length);
     this.#currentLength = length;
   }
 
-  /** Whether the last record came by `pushEntry`, so that no key is the current one. */
+  /** Whether the last record was added by `pushEntry`, in which case there is no current key. */
   get endsWithEntry(): boolean {
     return this.#currentLength < 0;
   }
 
-  /** Whether the chunk has a copy of the block of the run. */
+  /** Whether the chunk holds a copy of the run's block. */
   holds(run: EntryRun): boolean {
     return run.heldBy === this.#generation;
   }
 
-  /** Copies a block and its keys, if about `count` more of its entries make that worthwhile. */
+  /**
+   * Copies a block and its keys if that pays off, given that about `count` more entries are read.
+   */
   hold(run: EntryRun, count: number, keysOnly: boolean): void {
     const { keys, values } = run;
-    // A scan that goes on after its first chunk will want most of the block.
+    // A scan that continues past its first chunk will probably read most of the block.
     const isWanted = run.taken++ + count > SINGLE_VALUES || this.lastKey !== undefined;
     if (!run.isBlock || !isWanted || values.length > WHOLE_BYTES_MAX) return;
     run.heldBy = this.#generation;
@@ -103,7 +105,7 @@ export class ScanRecords implements ScanChunk {
     run.keysHeldAt = isWhole ? run.heldAt : this.#copy(keys, 0, run.keyEnds[run.count - 1]!);
   }
 
-  /** Adds entry `at` of the run, which has a value. No key is the current one then. */
+  /** Adds entry `at` of the run, which must have an inline value, and clears the current key. */
   pushEntry(run: EntryRun, at: number, keysOnly: boolean): void {
     const place = PLACE_WORDS * this.count;
     if (place === this.#places.length) this.#growPlaces();
@@ -115,7 +117,7 @@ export class ScanRecords implements ScanChunk {
       places[place] = run.keysHeldAt + start;
       places[place + 2] = keysOnly ? 0 : run.heldAt + run.valueStarts[at]!;
     } else if (run.keys === run.values) {
-      // The value stands behind its key.
+      // The value directly follows its key.
       const copyAt = this.#copy(run.keys, start, length + valueLength);
       places[place] = copyAt;
       places[place + 2] = copyAt + length;
@@ -130,7 +132,7 @@ export class ScanRecords implements ScanChunk {
     this.#currentLength = -1;
   }
 
-  /** The same with the value, for a run that the chunk holds, if it `endsWithEntry`. */
+  /** A fast path of `pushEntry` with values. Requires `holds(run)` and `endsWithEntry`. */
   pushHeld(run: EntryRun, at: number, keyStart: number, keyLength: number): void {
     const place = PLACE_WORDS * this.count++;
     if (place === this.#places.length) this.#growPlaces();
@@ -160,30 +162,30 @@ export class ScanRecords implements ScanChunk {
     this.#add(run.heldAt + start, length);
   }
 
-  /** Adds the current key with a value from elsewhere. */
+  /** Adds the current key with a value that is not stored in a run. */
   pushValue(bytes: Uint8Array, start: number, length: number): void {
     this.#add(this.#copy(bytes, start, length), length);
   }
 
-  /** Removes the last record; its key stays the current one. */
+  /** Removes the last record; its key remains the current key. */
   pop(): void {
-    assert(this.count > 0 && this.#hasRecord, "I1: what is removed has the current key");
+    assert(this.count > 0 && this.#hasRecord, "I1: the record to remove must have the current key");
     this.count--;
     const place = PLACE_WORDS * this.count;
     this.byteLength -= this.#currentLength + this.#places[place + 3]!;
     const keyEnd = this.#currentStart + this.#currentLength;
-    // Unless the value is in the copy of a block, it stands behind the key.
+    // Unless the value is part of a copied block, it directly follows the key.
     if (this.#places[place + 2] === keyEnd) this.#used = keyEnd;
   }
 
   key(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "chunk record index out of range");
     const place = PLACE_WORDS * i;
     return new Uint8Array(this.#memory, this.#places[place]!, this.#places[place + 1]!);
   }
 
   value(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "chunk record index out of range");
     const place = PLACE_WORDS * i;
     return new Uint8Array(this.#memory, this.#places[place + 2]!, this.#places[place + 3]!);
   }
@@ -210,7 +212,7 @@ export class ScanRecords implements ScanChunk {
     this.#places = larger;
   }
 
-  /** Returns where the copy begins. */
+  /** Appends bytes to the buffer, and returns their offset. */
   #copy(from: Uint8Array, start: number, length: number): number {
     const at = this.#used;
     if (at + length > this.#bytes.length) this.#growBytes(at + length);
@@ -221,7 +223,7 @@ export class ScanRecords implements ScanChunk {
 
   #growBytes(needed: number): void {
     const size = Math.max(needed, this.#bytes.length * GROWTH, GROWN_BYTES_MIN);
-    // What records show of it is written first, so that it need not be cleared.
+    // Records only expose bytes that have been written, so the buffer need not be zeroed.
     const larger = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
     larger.set(this.#bytes.subarray(0, this.#used));
     this.#bytes = larger;

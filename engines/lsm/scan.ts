@@ -1,16 +1,17 @@
 // A scan merges memtables and tables as of a snapshot.
 //
-// Mostly no part of the store has several versions of a key, or one that is too new: then
-// single-sources.ts merges them. The rest of this comment is about the other scans.
+// Usually no source holds several versions of a key, or a version newer than the snapshot. In that
+// case single-sources.ts performs the merge. The rest of this comment describes the general case.
 //
-// Forward, the newest version of a key that the snapshot sees comes first and decides; the rest of
-// the key is skipped. Backward the oldest comes first, and is replaced by each newer one that the
-// snapshot sees.
+// In a forward scan, the newest version of a key that is visible to the snapshot comes first and is
+// used; older versions are skipped. In a reverse scan, the oldest version comes first and is
+// replaced by each newer visible version.
 //
 // Invariants:
-//  I1. Memtables and version are those of the time of the scan; they are pinned until `close`.
+//  I1. The scan reads the memtables and the tree version that were current when it started. They
+//      stay pinned until `close`.
 //  I2. A chunk never ends between two versions of a key.
-//  I3. After an error there is no next chunk, since entries read before the error would be missing.
+//  I3. No chunk is returned after an error, because entries read before the error would be missing.
 
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
@@ -32,18 +33,18 @@ import type { Tree } from "./tree.ts";
 import { ValueReader } from "./value-reader.ts";
 import type { TreeVersion } from "./version.ts";
 
-/** Counts the bytes that scans return as keys and values, and those that they read from tables. */
+/** Counts the key and value bytes that scans return, and the bytes they read from tables. */
 export interface ScanCounters {
   userBytesRead: number;
   scanBytesRead: number;
 }
 
 interface ScanParts {
-  /** A snapshot owned by the scan, which closes it at its end. */
+  /** A snapshot owned by the scan, and closed when the scan ends. */
   readonly pin: LsmSnapshot;
   readonly counters: ScanCounters;
   readonly assertOpen: () => void;
-  /** Called when reads have skipped so many deletes that they are to be compacted. */
+  /** Called when reads have skipped enough tombstones to warrant a compaction. */
   readonly onDeletesInTheWay: () => void;
 }
 
@@ -101,7 +102,7 @@ function memtableSources(
     });
 }
 
-/** Makes the sources of all tables: one per table of level 0, then one per deeper level. */
+/** Creates the sources for all tables: one per table of level 0, then one per deeper level. */
 export function tableSources(
   version: TreeVersion,
   reverse: boolean,
@@ -124,14 +125,14 @@ const CHUNK_RECORDS = 512;
 const EMPTY = new Uint8Array(0);
 
 interface CursorParts {
-  /** The cursor sees writes up to this sequence, inclusive. */
+  /** The cursor sees writes up to this sequence number, inclusive. */
   readonly sequence: number;
-  /** Whether each source has a key once, and nothing newer than `sequence`. */
+  /** Whether each source has at most one version per key, and none newer than `sequence`. */
   readonly isSingle: boolean;
-  /** Changes when the open sources become invalid. */
+  /** Returns a number that changes when the open sources become invalid. */
   readonly generation: () => number;
   readonly openSources: (reverse: boolean, start: Bound | undefined) => EntrySource[];
-  /** Takes back the buffers of sources that are no longer read. */
+  /** The pool to which the buffers of finished sources are returned. */
   readonly runs: RunPool;
   /** Returns a reader of large values. */
   readonly openValues: (reverse: boolean) => ValueReader;
@@ -157,7 +158,7 @@ class LsmCursor implements Cursor {
   #values: ValueReader | undefined;
   #generation = 0;
   #failure: unknown;
-  /** Deletes up to this sequence are needed by no snapshot. */
+  /** No snapshot needs the tombstones up to this sequence number. */
   #oldestSnapshot = 0;
   #hasDeletesInTheWay = false;
   #done = false;
@@ -220,7 +221,7 @@ class LsmCursor implements Cursor {
     this.#parts.onRead(this.#chunk.byteLength);
   }
 
-  /** Returns the buffers of the sources; the chunk has its own copies. */
+  /** Returns the sources' buffers to the pool; the chunk has its own copies. */
   #recycle(): void {
     for (const { run } of this.#sources) this.#parts.runs.give(run);
     this.#sources = [];
@@ -249,7 +250,7 @@ class LsmCursor implements Cursor {
         chunk.setCurrentKey(top.run.keys, top.keyStart, top.keyLength);
         this.#push(top);
       }
-      // The last record needs no next one, which may cost a block.
+      // Do not advance past the last requested record, which could read another block.
       if (chunk.count < this.#remaining) merged.advance();
       if (isPlain && chunk.endsWithEntry) merged.moveInto(chunk, countMax - 1);
     }
@@ -305,11 +306,14 @@ class LsmCursor implements Cursor {
       }
       this.#countDelete(top);
       merged.advance();
-      assert(!isPushed || chunk.count > 0, "I2: the version pushed last is in the chunk");
+      assert(
+        !isPushed || chunk.count > 0,
+        "I2: the most recently pushed version must be in the chunk",
+      );
     }
   }
 
-  /** Counts a delete that is skipped, unless a snapshot needs it: then no compaction drops it. */
+  /** Counts a skipped tombstone, unless a snapshot needs it and compaction cannot drop it. */
   readonly #countDelete = (top: EntrySource): void => {
     if (!top.isDelete || top.sequence > this.#oldestSnapshot) return;
     if (top.countSkipped() >= DELETES_SKIPPED_MAX) this.#hasDeletesInTheWay = true;

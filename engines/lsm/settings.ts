@@ -15,14 +15,14 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export interface LsmSettings extends PlanSettings, TableOptions {
-  /** The maximum size of a memtable and its log, which are then sealed. There are at most two. */
+  /** The size at which a memtable and its log are sealed. There are at most two memtables. */
   readonly memtableBytes: number;
-  /** The part of `cacheBytes` that the memtables leave. */
+  /** The part of `cacheBytes` that remains after the memtables. */
   readonly blockCacheBytes: number;
-  /** The size at which a compaction ends a table. */
+  /** The size at which a compaction starts a new output table. */
   readonly tableBytes: number;
   readonly largeValueBytes: number;
-  /** The most bytes on disk per 100 bytes of data, while keys are overwritten. */
+  /** The maximum bytes on disk per 100 bytes of live data while keys are being overwritten. */
   readonly spacePercentMax: number;
   readonly filter: FilterKind;
   /** Whether smaller runs get more bits per key, and larger ones fewer. */
@@ -39,29 +39,32 @@ function memtableDefault({ cacheBytes }: Given): number {
 }
 
 const TABLE_BYTES_DEFAULT = 16 * MIB;
-/** Level 1 is worth a merge of its own up to about so many memtables. */
+/** The default maximum size of level 1 in memtables: up to this size it is worth a single merge. */
 const LEVEL_BASE_MEMTABLES = 16;
 
 function levelBaseDefault(options: Given): number {
   const { memtableBytes = memtableDefault(options), tableBytes = 0 } = options.settings;
-  // They may be text; what is no number is refused as the setting itself.
+  // The settings may be strings. A non-numeric value is rejected when that setting is validated.
   const fitting = Math.max(Number(tableBytes), LEVEL_BASE_MEMTABLES * Number(memtableBytes));
   return Math.max(TABLE_BYTES_DEFAULT, fitting);
 }
 
 const SIZE_RATIO_DEFAULT = 10;
 
-/** The older name of `compaction: tiered`. */
+/** Whether the `tiered` setting is on, which is a legacy alias of `compaction: tiered`. */
 function isTiered({ settings: { tiered = false } }: Given): boolean {
   return tiered === true || tiered === "true";
 }
 
-/** What full levels above the deepest one take, in percent of it. */
+/** Returns the total size of the full upper levels as a percentage of the deepest level. */
 function levelsPercent(sizeRatio: number): number {
   return 100 / (sizeRatio - 1);
 }
 
-/** Where writers begin to slow down (back-pressure.ts) when all levels are full. */
+/**
+ * Returns a limit at which writers only just begin to slow down (back-pressure.ts) when all levels
+ * are full.
+ */
 function spaceDefault({ settings: { sizeRatio = SIZE_RATIO_DEFAULT } }: Given): number {
   const percent = Math.ceil(100 + 2.7 * levelsPercent(Number(sizeRatio)));
   return Number.isFinite(percent) ? Math.max(130, percent) : 130;
@@ -81,27 +84,29 @@ const TABLE_SETTINGS = {
     min: 0,
     max: 64,
     rangeNote: "`fuse` uses at most 18",
-    meaning: "size of the filters",
+    meaning: "size of the table filters, in bits per key",
   },
   filter: {
     kind: "choice",
     values: FILTER_KINDS,
-    meaning: "binary fuse filters have 2.4 times fewer false positives, and take longer to build",
+    meaning:
+      "filter type; binary fuse filters have 2.4 times fewer false " +
+      "positives, but take longer to build",
   },
   filterBitsByRun: {
     kind: "boolean",
     default: false,
     meaning:
-      "more filter bits for small runs and fewer for large ones, " +
-      "with `filterBitsPerKey` on average",
+      "use more filter bits for small runs and fewer for large " +
+      "runs, averaging `filterBitsPerKey`",
   },
-  compress: { kind: "boolean", default: true, meaning: "lz4 for blocks" },
+  compress: { kind: "boolean", default: true, meaning: "compress blocks with lz4" },
   tableBytes: {
     kind: "integer",
     default: TABLE_BYTES_DEFAULT,
     min: 4 * KIB,
     max: 1024 * MIB,
-    meaning: "largest size of a table file; small stores have smaller ones",
+    meaning: "maximum size of a table file; small stores use smaller tables",
   },
 } as const;
 
@@ -112,7 +117,7 @@ function compactionSettings(options: Given) {
       default: 4,
       min: 2,
       max: 12,
-      meaning: "tables in level 0 that start a compaction",
+      meaning: "number of tables in level 0 that triggers a compaction",
     },
     levelBaseBytes: {
       kind: "integer",
@@ -121,13 +126,13 @@ function compactionSettings(options: Given) {
       max: 2 ** 40,
       defaultText: "16 memtables, at least 16 MiB",
       rangeNote: "at least `tableBytes`",
-      meaning: "largest size of level 1; each further level may have `sizeRatio` times as much",
+      meaning: "maximum size of level 1; each deeper level may be `sizeRatio` times larger",
     },
     compaction: {
       kind: "module",
       default: isTiered(options) ? "tiered" : "leveled",
-      rangeNote: "`leveled`, `tiered`, `lazy-leveled`, or the path of your own",
-      meaning: "which tables are merged, and when",
+      rangeNote: "`leveled`, `tiered`, `lazy-leveled`, or the path of a custom policy",
+      meaning: "compaction policy: which tables are merged, and when",
     },
     sizeRatio: {
       kind: "integer",
@@ -145,19 +150,19 @@ function compactionSettings(options: Given) {
       defaultText: "130; more with a `sizeRatio` below 10",
       rangeNote: "no effect with `tiered`",
       meaning:
-        "bytes on disk per 100 bytes of data while keys are overwritten: near it writes slow " +
-        "down. Holds for data of about 100 memtables and more, and not for large values " +
-        "(`largeValueBytes`)",
+        "maximum bytes on disk per 100 bytes of data while keys are overwritten: writes slow " +
+        "down near this limit. Applies to stores of about 100 memtables or more, and not to " +
+        "large values (`largeValueBytes`)",
     },
     tiered: {
       kind: "boolean",
       default: false,
-      meaning: "`true` is an older name of `compaction: tiered`",
+      meaning: "`true` is a legacy alias of `compaction: tiered`",
     },
   } satisfies SettingSpecs;
 }
 
-/** All settings, with the defaults that follow from the cache and the given ones. */
+/** Returns the specs of all settings, with defaults derived from the given options. */
 export function lsmSettingSpecs(options: Given) {
   return {
     memtableBytes: {
@@ -166,7 +171,7 @@ export function lsmSettingSpecs(options: Given) {
       min: 64 * KIB,
       max: 1024 * MIB,
       defaultText: "a quarter of `cacheBytes`, 64 KiB to 64 MiB",
-      rangeNote: "above 64 KiB at most half of `cacheBytes`",
+      rangeNote: "at most half of `cacheBytes`, if above 64 KiB",
       meaning: "size of each of the two memtables",
     },
     ...TABLE_SETTINGS,
@@ -176,32 +181,37 @@ export function lsmSettingSpecs(options: Given) {
       default: 4 * KIB,
       min: 64,
       max: 1024 * MIB,
-      meaning: "values of this size and more are stored separately from their keys",
+      meaning: "values of at least this size are stored separately from their keys",
     },
   } satisfies SettingSpecs;
 }
 
-/** The settings by their own names. Throws ENGINE_OPTION for those unknown or out of range. */
+/**
+ * Returns all settings with defaults applied. Throws ENGINE_OPTION if one is unknown or invalid.
+ */
 export function completeLsmSettings(options: Given) {
   return readSettings("lsm", options.settings, lsmSettingSpecs(options));
 }
 
-/** Whether `readLsmSettings` can do without `loadLsmModules`. */
+/** Whether the modules are already loaded, so `readLsmSettings` does not need `loadLsmModules`. */
 export function hasLsmModules(settings: EngineOptions["settings"]): boolean {
   const { compaction } = settings;
   return compaction === undefined || knownPolicy(String(compaction)) !== undefined;
 }
 
-/** Loads the user's modules that the settings name. */
+/** Loads the user modules that the settings refer to. */
 export async function loadLsmModules(settings: EngineOptions["settings"]): Promise<void> {
   if (!hasLsmModules(settings)) await loadPolicy(String(settings.compaction));
 }
 
-/** Any policy can go on with a store, whose data must not depend on a module that is gone. */
+/**
+ * Returns the default policy for an existing store whose policy cannot be found. Any policy can
+ * take over a store, and its data must stay accessible when a module is removed.
+ */
 function standInFor(name: string, { fileSystem, dir }: EngineOptions): CompactionPolicy {
   if (!fileSystem.existsSync(path.join(dir, MARK_NAME))) throw unknownPolicy(name);
   process.emitWarning(
-    `there is no compaction policy "${name}": ${dir} is opened with ${DEFAULT_POLICY.name}`,
+    `compaction policy "${name}" not found: opening ${dir} with ${DEFAULT_POLICY.name} instead`,
   );
   return DEFAULT_POLICY;
 }
@@ -213,24 +223,26 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
   if (given.tiered && given.compaction !== "tiered") {
     throw new EngineError(
       "ENGINE_OPTION",
-      "settings of engine lsm contradict each other: tiered is true, and compaction is " +
-        `${given.compaction}; leave tiered out`,
+      "conflicting settings for engine lsm: tiered is true, but compaction is " +
+        `${given.compaction}; remove tiered`,
     );
   }
   if (given.levelBaseBytes < given.tableBytes) {
     throw new EngineError(
       "ENGINE_OPTION",
-      `settings of engine lsm contradict each other: levelBaseBytes ${given.levelBaseBytes} is ` +
-        `below tableBytes ${given.tableBytes}: level 1 would never hold a table; raise the first`,
+      "conflicting settings for engine lsm: levelBaseBytes " +
+        `${given.levelBaseBytes} is below tableBytes ${given.tableBytes}, so ` +
+        "level 1 could never hold a table; raise levelBaseBytes",
     );
   }
-  // Writers would be at their slowest all the time.
+  // Below this limit, writers would always be throttled as much as possible.
   const spaceLeast = Math.ceil(100 + levelsPercent(given.sizeRatio) / 0.6);
   if (!policy.onlyRuns && given.spacePercentMax < spaceLeast) {
     throw new EngineError(
       "ENGINE_OPTION",
-      `settings of engine lsm contradict each other: levels with sizeRatio ${given.sizeRatio} ` +
-        `need spacePercentMax ${spaceLeast}, not ${given.spacePercentMax}; raise one of them`,
+      `conflicting settings for engine lsm: sizeRatio ${given.sizeRatio} ` +
+        `requires spacePercentMax of at least ${spaceLeast}, got ` +
+        `${given.spacePercentMax}; raise either setting`,
     );
   }
   // The default of at least 64 KiB is exempt from this check; a larger explicit size is not.
@@ -240,9 +252,8 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
   ) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "settings of engine lsm contradict each other: two memtables of " +
-        `${given.memtableBytes} bytes are more than cacheBytes, ${options.cacheBytes}; ` +
-        "raise cacheBytes or lower memtableBytes",
+      `conflicting settings for engine lsm: two memtables of ${given.memtableBytes} bytes ` +
+        `exceed cacheBytes (${options.cacheBytes}); raise cacheBytes or lower memtableBytes`,
     );
   }
   return {

@@ -1,23 +1,25 @@
-// Decompressed blocks that all threads of a shared engine read, so that they have one cache and not
-// one copy each. A block may be in the frames of one set, which follows from its place.
+// A cache of decompressed blocks that all threads of a shared engine use, so that they do not each
+// keep a copy. The cache is set-associative: the table id and block index determine the set of
+// frames that may hold a block.
 //
 // Steps of `find`:
-//  1. The frames of the set are searched for the block.
-//  2. It is copied, since another thread may put a block in its place at any time.
-//  3. If one did so meanwhile, the copy is not used.
+//  1. Search the frames of the set for the block.
+//  2. Copy the block, because another thread may replace it at any time.
+//  3. Discard the copy if the frame was modified in the meantime.
 //
 // Invariants:
-//  I1. The version of a frame is odd while its content changes, and never the same afterwards.
-//      A thread that ends in between leaves an odd one: its frame is not used any more.
+//  I1. The version of a frame is odd while its content is being changed, and is higher afterwards
+//      (a seqlock). If a thread dies during a change, the version stays odd and the frame is never
+//      used again.
 
 const FRAMES_PER_SET = 8;
 
-/** Words of a frame's head. */
+/** The index of each 32-bit word in a frame header; `words` is the header length. */
 const Head = { version: 0, table: 1, block: 2, length: 3, wasUsed: 4, words: 5 } as const;
 
-/** What another thread needs to read the blocks. */
+/** The shared memory that another thread needs in order to use the cache. */
 export interface SharedBlocksMemory {
-  /** Another for each cache; the buffers are other objects in each message. */
+  /** Identifies the cache, because each message delivers the buffers as new objects. */
   readonly id: number;
   readonly heads: Int32Array<SharedArrayBuffer>;
   readonly frames: SharedArrayBuffer;
@@ -30,10 +32,10 @@ export class SharedBlocks {
   readonly memory: SharedBlocksMemory;
   readonly #setCount: number;
   readonly #heads: Int32Array;
-  /** The frames that this thread has used so far. */
+  /** Views of the frames that this thread has used so far. */
   readonly #frames: (Uint8Array | undefined)[];
   readonly #copy: Buffer;
-  /** The beginning of `#copy` by length, so that a read allocates nothing. */
+  /** Views of the start of `#copy`, indexed by length, so that a read allocates nothing. */
   readonly #copies: (Buffer | undefined)[] = [];
   #hand = 0;
 
@@ -46,7 +48,7 @@ export class SharedBlocks {
     this.#copy = Buffer.alloc(memory.frameBytes);
   }
 
-  /** For blocks of about this length; undefined if the size is too small for some. */
+  /** Creates a cache for blocks of about `blockBytes`; undefined if not even one set fits. */
   static ofSize(sizeBytes: number, blockBytes: number): SharedBlocks | undefined {
     const frameBytes = (blockBytes + Math.ceil(blockBytes / 8) + 7) & ~7;
     const setBytes = FRAMES_PER_SET * (frameBytes + 4 * Head.words);
@@ -73,7 +75,7 @@ export class SharedBlocks {
       const isStill = heads[head + Head.block] === block && heads[head + Head.table] === table;
       if ((version & 1) === 1 || !isStill) continue;
       this.#copy.set(this.#frame(frame));
-      // An exchange, since reads before a mere load may happen after it.
+      // Use compare-exchange as a fence: earlier reads could be reordered after a plain load.
       if (Atomics.compareExchange(heads, head, version, version) !== version) continue;
       heads[head + Head.wasUsed] = 1;
       this.#copies[length] ??= this.#copy.subarray(0, length);
@@ -82,14 +84,14 @@ export class SharedBlocks {
     return undefined;
   }
 
-  /** Keeps a copy of the block in place of another; false if it is too long. */
+  /** Stores a copy of the block, evicting another if needed. Returns false if it is too long. */
   add(table: number, block: number, bytes: Uint8Array): boolean {
     if (bytes.length > this.memory.frameBytes) return false;
     const heads = this.#heads;
     const frame = this.#victim(this.#firstFrame(table, block));
     const head = frame * Head.words;
     const version = Atomics.load(heads, head);
-    // Without a turn of its own the block is read from the file again, and no harm is done.
+    // If another thread is writing the frame, skip caching; the block is simply read again later.
     if ((version & 1) === 1) return true;
     if (Atomics.compareExchange(heads, head, version, version + 1) !== version) return true;
     heads[head + Head.table] = table;
@@ -101,7 +103,7 @@ export class SharedBlocks {
     return true;
   }
 
-  /** An empty frame of the set, or the next that was not used since the hand last passed it. */
+  /** Returns an empty frame of the set, or else the frame that the clock algorithm evicts. */
   #victim(first: number): number {
     for (let frame = first; frame < first + FRAMES_PER_SET; frame++) {
       if (this.#heads[frame * Head.words + Head.length] === 0) return frame;

@@ -1,16 +1,18 @@
-// Memory that several threads share is freed when the garbage of each of them was collected. V8
-// starts a collection for every 64 MiB of buffers, but does not count shared ones
-// (`BackingStore::PerIsolateAccountingLength`), so an idle thread would keep what it has dropped.
+// Memory shared by several threads is freed only after each of those threads has collected its
+// garbage. V8 starts a collection for every 64 MiB of allocated buffers, but does not count shared
+// buffers (`BackingStore::PerIsolateAccountingLength`), so an idle thread would keep released
+// memory alive.
 //
-// So when a thread has dropped that much shared memory, it makes a buffer that is a little larger
-// and not shared, and drops it too. Its pages are never touched, and take no memory.
+// To force a collection, a thread that has released 64 MiB of shared memory allocates a slightly
+// larger non-shared buffer and discards it. Its pages are never touched, so it uses no physical
+// memory.
 
-/** `kExternalAllocationSoftLimit` of V8. */
+/** V8's `kExternalAllocationSoftLimit`. */
 const COLLECTED_BYTES = 64 * 1024 * 1024;
 
 let droppedBytes = 0;
 
-/** Call it when this thread has no reference any more to so much shared memory. */
+/** Records that this thread has dropped its last reference to `sizeBytes` of shared memory. */
 export function releaseShared(sizeBytes: number): void {
   droppedBytes += sizeBytes;
   if (droppedBytes < COLLECTED_BYTES) return;

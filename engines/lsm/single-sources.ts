@@ -1,15 +1,17 @@
-// Merges sources that have each key once, and only entries that the scan sees. Without snapshots
-// these are all: an older version of a key is then in an older part of the store.
+// A fast merge for sources that hold at most one version of each key, and only entries visible to
+// the scan. Without snapshots this is true of all sources, because an older version of a key is
+// then always in an older memtable or table.
 //
-// Of a key that several sources have, the newest part decides; the others step over it.
+// If several sources have the same key, the newest source wins and the other sources skip the key.
 //
-// Keys that wait to be merged are neighbours, so that they begin alike. The next four bytes, as a
-// number, are the head of a source. Whole keys are compared only where heads are equal.
+// The keys being merged are close in key order, so they share a prefix. The four bytes after that
+// prefix, read as a number, are the "head" of a source. Full keys are compared only if the heads
+// are equal.
 //
 // Invariants:
-//  I1. The sources are in the order of their next keys, and no two have the same one.
-//  I2. While there are several sources, all keys that are left in their runs have their first
-//      `#commonBytes` in common, and each head has the bytes behind these.
+//  I1. The sources are sorted by their next keys, and no two sources have the same next key.
+//  I2. While there are several sources, all keys remaining in their current runs share the first
+//      `#commonBytes` bytes, and each head holds the bytes that follow this prefix.
 
 import { commonLength, compareRanges, orderedWord } from "../storage/keys.ts";
 import { EntryKind } from "./block.ts";
@@ -17,7 +19,7 @@ import type { EntrySource } from "./entry-source.ts";
 import type { ScanRecords } from "./scan-records.ts";
 
 export class SingleSources {
-  /** The sources as given, the newest first. */
+  /** The sources in their original order, newest first. */
   readonly #byAge: readonly EntrySource[];
   readonly #sources: EntrySource[] = [];
   readonly #reverse: boolean;
@@ -25,8 +27,8 @@ export class SingleSources {
   #commonBytes = 0;
 
   /**
-   * @param sources the newest first
-   * @param onSkip called for each entry that a newer one replaces
+   * @param sources the sources to merge, newest first
+   * @param onSkip called for each entry that is shadowed by a newer entry
    */
   constructor(
     sources: readonly EntrySource[],
@@ -55,7 +57,7 @@ export class SingleSources {
     return this.#sources.length;
   }
 
-  /** Moves the top source on. */
+  /** Advances the top source to its next entry. */
   advance(): void {
     const sources = this.#sources;
     const top = sources[0]!;
@@ -66,8 +68,9 @@ export class SingleSources {
   }
 
   /**
-   * Adds records to the chunk until it has `countMax`, or until an entry is not a value in a block
-   * that the chunk has copied, or ends its run. That is `pushEntry` and `advance` in one loop.
+   * Adds records to the chunk until it holds `countMax`. Stops early at the last entry of a run,
+   * and at an entry that is not an inline value in a block that the chunk has copied. This fuses
+   * `pushEntry` and `advance` into one loop.
    */
   moveInto(chunk: ScanRecords, countMax: number): void {
     const sources = this.#sources;
@@ -88,7 +91,7 @@ export class SingleSources {
     }
   }
 
-  /** Finds what the keys have in common now. Between two calls it only gets shorter. */
+  /** Recomputes the common prefix and the heads. Between calls, the prefix can only shrink. */
   renewHeads(): void {
     let first: EntrySource | undefined;
     let common = 0;
@@ -111,18 +114,18 @@ export class SingleSources {
     source.head = orderedWord(run.keys, keyStart + this.#commonBytes, keyStart + keyLength);
   }
 
-  /** Moves a source on, and keeps I2 by the key of another. */
+  /** Advances `source`, and maintains I2 by comparing its keys with the next key of `other`. */
   #step(source: EntrySource, other: EntrySource): void {
     const isLast = source.at === source.lastAt;
     source.advance();
     if (source.done) return;
-    // The keys of a new run lie between the key before it and its last one.
+    // The keys of a new run lie between the previous key and the run's last key.
     const common = isLast ? commonWith(other, source, source.lastAt) : this.#commonBytes;
     if (common < this.#commonBytes) this.#setCommon(common);
     else this.#readHead(source);
   }
 
-  /** Moves the first source to its place (I1). */
+  /** Moves the first source to its sorted position (I1). */
   #settle(): void {
     const sources = this.#sources;
     let moved = sources[0]!;
@@ -136,7 +139,7 @@ export class SingleSources {
         sources[++at] = moved;
         continue;
       }
-      // The older of the two steps over the key, and goes on behind it.
+      // Equal keys: the older source skips the key, and is then sorted in after the newer source.
       let newer = other;
       if (moved.rank < other.rank) {
         at++;
@@ -158,7 +161,7 @@ function compare(left: EntrySource, right: EntrySource, from: number): number {
   return compareRanges(left.run.keys, leftAt, leftLength, right.run.keys, rightAt, rightLength);
 }
 
-/** Returns how many bytes the next key of one source has in common with an entry of another. */
+/** Returns the common prefix length of the first source's next key and entry `at` of the second. */
 function commonWith(one: EntrySource, { run }: EntrySource, at: number): number {
   const lengthMax = Math.min(one.keyLength, run.keyLength(at));
   return commonLength(one.run.keys, one.keyStart, run.keys, run.keyStart(at), lengthMax);

@@ -1,29 +1,31 @@
-// Syncs the log of a memtable in the background while it fills. A full log is synced on the thread
-// of the writer (`LogWriter.seal`), which serves nothing meanwhile: this leaves it little to do.
+// Syncs the log of a memtable in the background while the log fills up. A full log is synced on the
+// writer thread (`LogWriter.seal`), which blocks all requests; syncing ahead keeps that final sync
+// short.
 //
-// A sync begins at half of the capacity, and again whenever half of the rest is used. It promises
-// nothing, so no writer waits for it. It has a descriptor of its own: Linux reports a failed write
-// to each descriptor, so the syncs of the writer do not miss an error that this one gets.
+// A sync starts when the log is half full, and again whenever half of the remaining space has been
+// used. It is not part of any durability guarantee, so no writer waits for it. It uses a separate
+// file descriptor: Linux reports a write-back error once per descriptor, so a background sync
+// cannot consume an error that the writer's sync needs to see.
 //
 // Invariants:
-//  I1. At most one sync runs.
-//  I2. A failed sync ends all writes, as one of the writer does.
+//  I1. At most one sync runs at a time.
+//  I2. A failed background sync stops all writes, just as a failed sync by the writer does.
 
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
 import { type EngineError, ignoreIoErrors, ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
 
-/** The sync of so few bytes takes hardly longer than that of none. */
+/** Syncing fewer bytes than this takes barely longer than syncing nothing. */
 const REST_BYTES_MIN = 512 * 1024;
 
-/** Whether full logs are synced, and commits have not done that before. */
+/** Whether full logs must be synced although commits do not sync them. */
 export function wantsSyncAhead({ durability, scratch }: EngineOptions): boolean {
   return durability === "os" && scratch !== true;
 }
 
 export class SyncAhead {
-  /** The offset in the log from which `start` is due. */
+  /** The log offset at which `start` should next be called. */
   dueOffset = Number.POSITIVE_INFINITY;
   readonly #open: (path: string) => File;
   readonly #onFailure: (error: EngineError) => void;
@@ -36,23 +38,23 @@ export class SyncAhead {
     this.#onFailure = onFailure;
   }
 
-  /** Resolves when no sync runs. It never rejects. */
+  /** Resolves when no sync is running. Never rejects. */
   async settled(): Promise<void> {
     await this.#syncing;
   }
 
-  /** Goes on with another log. */
+  /** Switches to a new log. */
   enter(path: string, capacityBytes: number): void {
     this.#path = path;
     this.#capacityBytes = capacityBytes;
     this.#planFrom(0);
   }
 
-  /** Starts a sync unless one runs (I1). `endOffset` is the end of the log. */
+  /** Starts a sync unless one is already running (I1). `endOffset` is the end of the log. */
   start(endOffset: number): void {
     this.#planFrom(endOffset);
     if (this.#syncing !== undefined) return;
-    // Without a descriptor the writer syncs all of it.
+    // If the log cannot be opened, the writer's final sync covers all of it.
     ignoreIoErrors(() => this.#sync(this.#open(this.#path)));
   }
 
@@ -62,7 +64,7 @@ export class SyncAhead {
   }
 
   #sync(file: File): void {
-    assert(this.#syncing === undefined, "I1: one sync at a time");
+    assert(this.#syncing === undefined, "I1: only one sync may run at a time");
     this.#syncing = file
       .sync()
       .catch((cause) => this.#onFailure(ioError(cause, `cannot sync ${file.path}`, file.path)))

@@ -1,19 +1,18 @@
-// The file format of a table: blocks with checksums, and at the end facts about the table, which
-// can be read without its entries.
+// The table file format: checksummed blocks, followed by table metadata that can be read without
+// reading any entries.
 //
 //   stored := payload, type: u8, checksum: u32                        a block in the file
-//   tail   := numbers as varints (FACT_NAMES), smallest key, largest key; stored as a block;
-//             from format 2 on the value files that the table points to; in 3 the kind of filter
+//   tail   := numbers as varints (METADATA_FIELDS), smallest key, largest key; stored as a block;
+//             format 2 adds the value files that the table points to; format 3 the filter kind
 //   footer := tailOffset: u64 (low word first), tailStoredLength: u32, format: u32,
 //             magic: u32 "RBST"
 //
-// The type says what the payload is: 0 the block itself; 1 its length (u32) and the block as LZ4
-// compressed it. The checksum is XXH32 over payload and type, seeded with the file's id and the
-// block's offset (storage/record.ts), so that a block in the wrong place does not verify. It is
-// checked before anything is decompressed.
+// The type identifies the payload: 0 is the uncompressed block; 1 is the block's length (u32)
+// followed by the LZ4-compressed block. The checksum is XXH32 over payload and type, seeded with
+// the file id and the block offset (storage/record.ts), so that a block at the wrong location fails
+// verification. It is checked before decompression.
 //
-// The footer has no checksum: a wrong offset, or a wrong length, leads to a tail that does not
-// verify.
+// The footer has no checksum: a wrong offset or length points to a tail that fails verification.
 
 import { corruption, ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
@@ -24,17 +23,18 @@ import { wordAt } from "./block.ts";
 import type { FilterFacts } from "./filter.ts";
 import type { ValueUse } from "./value-file.ts";
 
-/** The size of a stored block beyond its payload. */
+/** The size of the type and checksum that follow the payload of a stored block. */
 const TRAILER_BYTES = 5;
 const TYPE_PLAIN = 0;
 const TYPE_LZ4 = 1;
 
-/** Blocks that compress to more than this share are stored uncompressed. */
+/** Blocks that compress to more than this fraction of their size are stored uncompressed. */
 const WORTHWHILE = 7 / 8;
 
 /**
- * Encodes the block for `offset` of file `fileId`. The next call or read overwrites the result:
- * a buffer for each block would be garbage, which each thread that compacts keeps for a while.
+ * Encodes a block for storage at `offset` in file `fileId`. The result is overwritten by the next
+ * call or read, because a new buffer per block would create garbage that every compaction thread
+ * holds for a while.
  */
 export function encodeStored(
   block: Uint8Array,
@@ -61,7 +61,7 @@ function putWord(bytes: Uint8Array, at: number, word: number): void {
   bytes[at + 3] = word >>> 24;
 }
 
-/** A shared buffer for bytes that are copied or decoded at once. */
+/** A reusable buffer for bytes that are copied or decoded immediately. */
 let scratch = new Uint8Array(64 * 1024);
 
 /** Longer blocks get their own buffer. */
@@ -74,12 +74,12 @@ function scratchFor(length: number): Uint8Array {
   return larger;
 }
 
-/** Reads blocks. */
+/** Reads, verifies and decompresses the blocks of a table file. */
 export class BlockReader {
   #file: File;
   #fileId: number;
   #ahead: Uint8Array = new Uint8Array(0);
-  /** For the blocks of `decodeAhead`, as buffers of their own cost more than decoding them. */
+  /** The output buffer of `decodeAhead`; allocating one per block would cost more than decoding. */
   #block: Uint8Array = new Uint8Array(0);
 
   constructor(file: File, fileId: number) {
@@ -87,7 +87,7 @@ export class BlockReader {
     this.#fileId = fileId;
   }
 
-  /** Switches to another file, with the same buffer. */
+  /** Switches to another file and keeps the buffers. */
   moveTo(file: File, fileId: number): void {
     this.#file = file;
     this.#fileId = fileId;
@@ -103,15 +103,15 @@ export class BlockReader {
   /** Reads `length` bytes of stored blocks at once, for `decodeAhead`. */
   readAhead(offset: number, length: number): void {
     if (this.#ahead.length < length) {
-      // A power of two, since the next read is often a few bytes longer.
+      // Round up to a power of two, because the next read is often a few bytes longer.
       this.#ahead = new Uint8Array(2 ** Math.ceil(Math.log2(length)));
     }
     this.#fill(this.#ahead, offset, length);
   }
 
   /**
-   * Decodes the block at `at` in the result of `readAhead`, and at `offset` in the file. The next
-   * call overwrites it.
+   * Decodes the block that is at index `at` of the `readAhead` buffer and at `offset` in the file.
+   * The next call overwrites the result.
    */
   decodeAhead(at: number, offset: number, storedLength: number): Uint8Array {
     const block = this.#decode(this.#ahead, at, offset, storedLength, this.#block);
@@ -126,10 +126,10 @@ export class BlockReader {
     } catch (cause) {
       throw ioError(cause, `cannot read ${this.#file.path}`, this.#file.path);
     }
-    if (count < length) throw corruption(this.#file.path, offset + count, "a block is cut short");
+    if (count < length) throw corruption(this.#file.path, offset + count, "truncated block");
   }
 
-  /** Returns the block in `target` if that is long enough, else in an array of its own. */
+  /** Returns the block in `target` if it fits, otherwise in a new array. */
   #decode(
     buffer: Uint8Array,
     at: number,
@@ -141,13 +141,13 @@ export class BlockReader {
     const checked = buffer.subarray(at, end + 1);
     const checksum = checksumBytes(checked, placeSeed(this.#fileId, offset));
     if (storedLength <= TRAILER_BYTES || checksum !== wordAt(buffer, end + 1)) {
-      throw corruption(this.#file.path, offset, "a block does not verify");
+      throw corruption(this.#file.path, offset, "block checksum mismatch");
     }
     const type = buffer[end]!;
     if (type === TYPE_PLAIN) return copyOf(buffer.subarray(at, end), target);
-    if (type !== TYPE_LZ4) throw corruption(this.#file.path, offset, `block type ${type}`);
+    if (type !== TYPE_LZ4) throw corruption(this.#file.path, offset, `unknown block type ${type}`);
     const block = uncompressBlock(buffer.subarray(at, end), target);
-    if (block === undefined) throw corruption(this.#file.path, offset, "a block is not valid LZ4");
+    if (block === undefined) throw corruption(this.#file.path, offset, "invalid LZ4 data in block");
     return block;
   }
 }
@@ -160,10 +160,13 @@ function copyOf(bytes: Uint8Array, target: Uint8Array | undefined): Uint8Array {
 
 const FOOTER_BYTES = 20;
 const MAGIC = 0x54534252; // "RBST" in little-endian
-/** Older releases read `plain` tables, then those that point to value files, and not the last. */
+/**
+ * Table format versions. A table uses the lowest version that supports its contents, so that older
+ * releases can still read it: 2 adds pointers to value files, and 3 adds the filter kind.
+ */
 const Format = { plain: 1, values: 2, filterKind: 3 } as const;
 
-/** The names of the numbers in the tail, in their order. */
+/** The numeric fields of the tail, in stored order. */
 const FACT_NAMES = [
   "indexOffset",
   "indexLength",
@@ -188,17 +191,20 @@ export interface TableFacts extends FilterFacts {
   readonly indexLength: number;
   readonly filterOffset: number;
   readonly blockCount: number;
-  /** The number of different keys. */
+  /** The number of distinct keys. */
   readonly keyCount: number;
-  /** The number of their versions, deletes included. */
+  /** The number of entries, counting every version of a key, including tombstones. */
   readonly entryCount: number;
   readonly deleteCount: number;
-  /** The sums of the lengths of keys and values. */
+  /** The total length of all keys; `valueBytes` is the same for values. */
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** The base of the ages (block.ts). */
+  /** Entries store their sequence numbers relative to this number (see block.ts). */
   readonly baseSequence: number;
-  /** The range of the entries' sequences; starts at 0 if an entry has lost its sequence. */
+  /**
+   * The lowest sequence number of any entry. It is 0 if a compaction has zeroed the sequence number
+   * of an entry because no snapshot needed it.
+   */
   readonly minSequence: number;
   readonly maxSequence: number;
   readonly smallest: Uint8Array;
@@ -215,7 +221,7 @@ export function tableName(id: number): string {
   return `${String(id).padStart(6, "0")}.sst`;
 }
 
-/** The format of a table with these facts, which is also the least that its folder needs. */
+/** Returns the format version of a table, which is also the minimum version of its store. */
 export function tableFormat({
   filterKind,
   valueUses,
@@ -260,24 +266,25 @@ export function encodeFooter(
   return bytes;
 }
 
-/** Reads the facts of a table. Throws ENGINE_CORRUPTION. */
+/** Reads the metadata of a table. Throws ENGINE_CORRUPTION. */
 export function readFacts(file: File, id: number): TableFacts {
   const sizeBytes = file.sizeSync();
   const footerAt = sizeBytes - FOOTER_BYTES;
   const footer = new Uint8Array(FOOTER_BYTES);
   if (footerAt < 0 || file.readSync(footer, 0, FOOTER_BYTES, footerAt) < FOOTER_BYTES) {
-    throw corruption(file.path, sizeBytes, "the table is cut short");
+    throw corruption(file.path, sizeBytes, "truncated table");
   }
-  if (wordAt(footer, 16) !== MAGIC) throw corruption(file.path, footerAt, "it has no footer");
-  // The format was already checked by the mark of the folder, so another number is damage.
+  if (wordAt(footer, 16) !== MAGIC) throw corruption(file.path, footerAt, "missing table footer");
+  // The store's marker file has already passed the version check, so an unknown format is
+  // corruption.
   const format = wordAt(footer, 12);
   if (!Object.values(Format).some((known) => known === format)) {
-    throw corruption(file.path, footerAt + 12, `its format is ${format}`);
+    throw corruption(file.path, footerAt + 12, `unknown table format ${format}`);
   }
   const tailOffset = wordAt(footer, 0) + wordAt(footer, 4) * 0x1_0000_0000;
   const tailLength = wordAt(footer, 8);
   if (tailOffset + tailLength !== footerAt) {
-    throw corruption(file.path, footerAt, "the footer does not fit the file");
+    throw corruption(file.path, footerAt, "the footer does not match the file size");
   }
   const tail = new VarintReader(new BlockReader(file, id).read(tailOffset, tailLength), 0);
   const numbers = Object.fromEntries(FACT_NAMES.map((name) => [name, tail.next()])) as Record<
@@ -285,7 +292,7 @@ export function readFacts(file: File, id: number): TableFacts {
     number
   >;
   const [smallest, largest] = [keyFrom(tail), keyFrom(tail)];
-  // The format is not covered by a checksum, but what follows the keys is.
+  // Use the tail's length rather than the format number, which is not covered by a checksum.
   const useCount = tail.at < tail.bytes.length ? tail.next() : 0;
   const valueUses = Array.from({ length: useCount }, () => {
     return { id: tail.next(), fileBytes: tail.next(), liveBytes: tail.next() };

@@ -1,26 +1,27 @@
-// The image of a table: all its blocks unpacked side by side, and a hash index of their keys. A get
-// then waits for memory twice, for the slot and for the entry, where filter, index, and the search
-// in a block wait a dozen times.
+// A table image is an in-memory copy of a table: all its blocks decompressed back to back, plus a
+// hash index of their keys. A get then costs two CPU cache misses, one for the slot and one for the
+// entry, instead of about a dozen for the filter, the index and the search within a block.
 //
-// The blocks are as in the file, but have whole keys, so that an entry can be read by itself.
+// The blocks have the same format as in the file, but without key prefix compression, so that each
+// entry can be read on its own.
 //
-//   slot := 0, or bits of the key's hash, and behind them 1 + the offset of its newest entry
+//   slot := 0 if empty; else hash bits (high bits), 1 + offset of the key's newest entry (low bits)
 //
-// The hash times the number of slots, divided by 2^32, is where the search for a key begins.
+// Linear probing for a key starts at slot `hash * slotCount / 2^32`.
 
 import { compareRanges } from "../storage/keys.ts";
 import { hashKey } from "../storage/record.ts";
 import { BlockBuilder, type BlockSeeker, EntryKind, type EntryRun, LookupResult } from "./block.ts";
 import type { TableFacts } from "./table-file.ts";
 
-/** How full the slots are. */
+/** The load factor of the hash index. */
 const LOAD = 0.7;
-/** About the size of an entry beside its key and its value. */
+/** The approximate size of an entry, excluding its key and value. */
 const ENTRY_BYTES = 9;
-/** Offsets need a bit of a slot each. */
+/** The maximum image size, because an offset must fit in a 32-bit slot next to some hash bits. */
 const IMAGE_BYTES_MAX = 2 ** 30;
 
-/** About the memory that the image of a table takes; infinite if it cannot have one. */
+/** Estimates the memory for a table's image; infinite if the table is too large to have one. */
 export function imageBytes(facts: TableFacts): number {
   const bytes = blocksBytes(facts);
   const { keyCount, blockCount, filterLength } = facts;
@@ -32,7 +33,7 @@ function blocksBytes({ keyBytes, valueBytes, entryCount, blockCount }: TableFact
   return keyBytes + valueBytes + ENTRY_BYTES * entryCount + 8 * blockCount;
 }
 
-/** An image as data, in memory that all threads share. */
+/** The buffers of an image, in memory shared by all threads. */
 export interface TableImageParts {
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** The end of each block in `bytes`. */
@@ -69,7 +70,7 @@ export class TableImage {
     return this.bytes.subarray(start, this.#blockEnds[number]!);
   }
 
-  /** Finds the newest entry of the key. `seeker` then has its place in `bytes`. */
+  /** Finds the newest entry of the key, and leaves its position within `bytes` in `seeker`. */
   find(key: Uint8Array, hash: number, seeker: BlockSeeker): LookupResult {
     const slots = this.#slots;
     const bits = this.#offsetBits;
@@ -103,7 +104,7 @@ function sharedWords(length: number): Uint32Array<SharedArrayBuffer> {
   return new Uint32Array(new SharedArrayBuffer(4 * length));
 }
 
-/** Makes the image of a table from its blocks, one after the other. */
+/** Builds the image of a table from its blocks, which are added in order. */
 export class ImageBuilder {
   readonly #baseSequence: number;
   readonly #block = new BlockBuilder(true);
@@ -111,7 +112,7 @@ export class ImageBuilder {
   #blockCount = 0;
   #bytes: Uint8Array<SharedArrayBuffer>;
   #used = 0;
-  /** Hash and offset of the newest entry of each key. */
+  /** Two words per key: its hash, and the offset of its newest entry. */
   readonly #keys: Uint32Array;
   #keyCount = 0;
 

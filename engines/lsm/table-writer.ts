@@ -1,15 +1,15 @@
-// Writes a table: data blocks, the filter, the index, the tail (table-file.ts). Entries come in
-// order: keys ascending, the newest version of a key first.
+// Writes a table: data blocks, the filter, the index and the tail (table-file.ts). Entries must be
+// added in ascending key order, with the newest version of a key first.
 //
 //   table := data block*, filter, index, tail, footer      all but the footer as stored blocks
 //
-// An index entry has as its value the length of a stored block, a varint. Its key is a lower bound
-// of the block's keys: above the last key before the block, at or below its first key, and as short
-// as possible. All versions of a key are in one block.
+// The value of an index entry is the length of a stored block, as a varint. Its key is a separator:
+// the shortest key that is above the last key of the previous block and at or below the first key
+// of this block. All versions of a key are in the same block.
 //
 // Invariants:
-//  I1. Keys never descend; versions of a key are newest first.
-//  I2. The file holds whole stored blocks, back to back from offset 0.
+//  I1. Keys are in ascending order; versions of a key are ordered newest first.
+//  I2. The file holds complete stored blocks, back to back from offset 0.
 
 import assert from "node:assert";
 import { ignoreIoErrors, ioError } from "../errors.ts";
@@ -32,22 +32,22 @@ const WRITE_BYTES = 256 * 1024;
 const EMPTY = new Uint8Array(0);
 
 export interface TableOptions {
-  /** The size at which a block ends, in bytes before compression. */
+  /** The uncompressed size in bytes at which a new block is started. */
   readonly blockBytes: number;
   /** 0 for no filter. */
   readonly filterBitsPerKey: number;
   /** Default: `bloom`. */
   readonly filter?: FilterKind;
   readonly compress: boolean;
-  /** Values of at least this length go to a value file. Default: none does. */
+  /** Values of at least this length are written to a value file. Default: no values are. */
   readonly largeValueBytes?: number;
 }
 
-/** A value file may be so many times as large as a table. */
+/** A value file may grow to this multiple of the table size limit. */
 export const VALUE_FILE_TABLES = 16;
 
-// The output of a job: tables, each with a value file if it has large values. They are created one
-// by one, and all removed if the job fails.
+// The output files of a flush or compaction job: tables, each with a value file if it has large
+// values. The files are created one at a time, and all are removed if the job fails.
 
 export class TableOutput {
   readonly #fileSystem: FileSystem;
@@ -60,7 +60,7 @@ export class TableOutput {
   readonly #finished: TableFacts[] = [];
   writer: TableWriter | undefined;
 
-  /** `valueFileSizes` has those that the inputs point to. */
+  /** @param valueFileSizes the sizes, by id, of the value files that the input tables point to */
   constructor(
     fileSystem: FileSystem,
     dir: string,
@@ -73,7 +73,9 @@ export class TableOutput {
     this.#valueFileSizes = valueFileSizes;
   }
 
-  /** Whether the current table has so many bytes, or its value file many times as many. */
+  /**
+   * Whether the current table has reached `tableBytes`, or its value file has reached its limit.
+   */
   isFull(tableBytes: number): boolean {
     if (this.writer === undefined) return false;
     const valueBytes = this.#values?.sizeBytes ?? 0;
@@ -84,7 +86,7 @@ export class TableOutput {
   start(id: number, baseSequence: number, newestSequence: number): TableWriter {
     this.#id = id;
     const path = tablePath(this.#dir, id);
-    // A crash may have left a file of this name, which is in no manifest.
+    // A crash may have left an orphaned file with this name, which no manifest lists.
     this.#fileSystem.removeSync(path);
     this.#file = this.#fileSystem.openSync(path, "create");
     this.#values = new ValueOutput(this.#fileSystem, this.#dir, id, this.#valueFileSizes);
@@ -94,7 +96,7 @@ export class TableOutput {
     return this.writer;
   }
 
-  /** Finishes the current table, if any, and gives its file away to be synced and closed. */
+  /** Finishes the current table, if any, and yields its file for the caller to sync and close. */
   *finish(): Generator<File, void> {
     if (this.writer === undefined) return;
     this.#finished.push(this.writer.finish());
@@ -104,7 +106,7 @@ export class TableOutput {
     yield file;
   }
 
-  /** Makes the names of the tables durable, and returns them. */
+  /** Syncs the directory so that the new files are durable, and returns the tables' metadata. */
   publish(): TableFacts[] {
     this.#fileSystem.syncDirSync(this.#dir);
     return this.#finished;
@@ -136,8 +138,8 @@ export class TableOutput {
 }
 
 /**
- * The write buffer of the last finished table, reused by the next: with a new one for each table, a
- * compaction would spend much of its time on clearing and collecting memory.
+ * The write buffer of the last finished table, reused by the next table. With a new buffer per
+ * table, a compaction would spend much of its time zeroing and garbage-collecting memory.
  */
 let spare: Uint8Array | undefined;
 
@@ -168,8 +170,8 @@ export class TableWriter {
   readonly #largeValueBytes: number;
 
   /**
-   * @param baseSequence at most the sequence of any entry that keeps one
-   * @param newestSequence the table counts as at least this new, even if none of its entries is
+   * @param baseSequence a lower bound on all sequence numbers that are stored (not zeroed)
+   * @param newestSequence a lower bound on the table's `maxSequence`, even if all entries are older
    */
   constructor(
     file: File,
@@ -194,7 +196,7 @@ export class TableWriter {
     return this.#entryCount;
   }
 
-  /** The current size of the file, without the open block. */
+  /** The current size of the file, excluding the unfinished block. */
   get sizeBytes(): number {
     return this.#offset;
   }
@@ -205,9 +207,10 @@ export class TableWriter {
   }
 
   /**
-   * @param isNewKey whether the key differs from that of the last entry
-   * @param isOld whether no snapshot needs the sequence, and no older version is below
-   * @param valueBytes has the value, or the pointer to it
+   * @param isNewKey whether the key differs from the key of the previous entry
+   * @param isOld whether the sequence number can be zeroed, because no snapshot needs it and no
+   *        older version of the key exists in a deeper level
+   * @param valueBytes the buffer that holds the value, or the pointer to the value
    */
   add(
     isNewKey: boolean,
@@ -235,7 +238,10 @@ export class TableWriter {
       this.#startKey(keyBytes, keyStart, keyLength);
       this.#keyCount++;
     }
-    assert(isOld || sequence >= this.#baseSequence, "I1: a sequence is at or above the base");
+    assert(
+      isOld || sequence >= this.#baseSequence,
+      "I1: a sequence number must not be below the table's base sequence number",
+    );
     const age = isOld ? 0 : sequence - this.#baseSequence + 1;
     const tag = valueLength * 2 + (kind === EntryKind.value ? 0 : 1);
     this.#block.add(keyBytes, keyStart, keyLength, tag, age, valueBytes, valueStart, valueLength);
@@ -247,10 +253,10 @@ export class TableWriter {
     if (sequence > this.#maxSequence) this.#maxSequence = sequence;
   }
 
-  /** Writes the rest of the file, which must have an entry. The writer must not be used again. */
+  /** Writes the rest of the table, which must not be empty. The writer must not be used again. */
   finish(): TableFacts {
-    assert(this.#entryCount > 0, "I2: a table has an entry");
-    // Before the table, which must never point to what a crash can undo.
+    assert(this.#entryCount > 0, "I2: a table must have at least one entry");
+    // Finish the value file first: a table must never point to data that a crash could lose.
     const valueUses = this.#values.finish();
     const largest = this.#block.lastKey.slice();
     this.#endBlock();
@@ -296,7 +302,7 @@ export class TableWriter {
       const last = this.#block.lastKey;
       let shared = 0;
       while (shared < last.length && last[shared] === keyBytes[keyStart + shared]) shared++;
-      assert(shared < keyLength, "I1: keys never descend");
+      assert(shared < keyLength, "I1: keys must be added in ascending order");
       const bound = keyBytes.slice(keyStart, keyStart + shared + 1);
       this.#endBlock();
       this.#bound = bound;

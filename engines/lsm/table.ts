@@ -1,20 +1,21 @@
-// Reads a table. Its facts are in memory; index, filter and blocks come through the cache.
+// Reads a table. Its metadata is always in memory; the index, filter and blocks are read through
+// the cache.
 //
-// Read path (`get`), for a key between smallest and largest:
-//   1. filter    says no for most keys that are not here
-//   2. index     names the one block that can hold the key
-//   3. block     from the cache, or read, verified and decompressed
-//   4. seek      in the block
-// An unpacked table (table-image.ts) answers with one look instead of these steps.
+// Read path (`get`), for a key between the smallest and the largest:
+//   1. filter    rules out most keys that are not in the table
+//   2. index     identifies the only block that can hold the key
+//   3. block     comes from the cache, or is read, verified and decompressed
+//   4. seek      finds the key within the block
+// A table with an in-memory image (table-image.ts) replaces these steps with one hash lookup.
 //
 // Invariants:
 //  I1. `#blocks[i]` and `#map` are set exactly as long as the cache holds them.
-//  I2. The file is open as long as there is a reference to the table.
-//  I3. usedBytes is the sum of the charges of what is in the ring, and at most the capacity,
-//      unless one item alone is larger.
+//  I2. The file stays open as long as the table is referenced.
+//  I3. `usedBytes` is the sum of the charges of all items in the cache's ring. It is at most the
+//      capacity, unless a single item is larger than the capacity.
 //  I4. An item is in the ring exactly as long as its owner refers to it.
-//  I5. An image is not in the ring: it has room of its own (cache-budget.ts), and goes only with
-//      its table or with all other images.
+//  I5. Images are not in the ring. They have a separate budget (cache-budget.ts), and an image is
+//      dropped only with its table or together with all other images.
 
 import assert from "node:assert";
 import { openCached } from "../storage/file-cache.ts";
@@ -28,17 +29,20 @@ import { releaseShared } from "./shared-memory.ts";
 import { BlockReader, readFacts, type TableFacts, tablePath } from "./table-file.ts";
 import { TableImage, type TableImageParts } from "./table-image.ts";
 
-/** The slot of index and filter in the cache; blocks use their numbers. */
+/** The cache slot of the index and filter; a block's slot is its block number. */
 const MAP_SLOT = -1;
 
-/** Once reads have needed this share of its blocks, and so many, a table is worth unpacking. */
+/**
+ * A table is worth an image once reads have loaded this fraction of its blocks, and at least
+ * `READ_BLOCKS_MIN` blocks.
+ */
 const READ_SHARE = 1 / 8;
 const READ_BLOCKS_MIN = 64;
 
 /** The index and the filter, which a lookup reads before any block. */
 interface TableMap {
   readonly index: TableIndex;
-  /** Undefined where each key may be. */
+  /** Undefined if the table has no filter. */
   readonly filter: Filter | undefined;
 }
 
@@ -63,13 +67,17 @@ export class Table implements CacheOwner {
   readonly #blocks: (CachedItem<Uint8Array> | undefined)[] = [];
   #map: CachedItem<TableMap> | undefined;
   #image: TableImage | undefined;
-  /** The blocks that reads needed from the file; NaN while the table wants no image. */
+  /**
+   * The number of blocks that reads have loaded; NaN while the table is not eligible for an image.
+   */
   #blocksRead = 0;
-  /** The number of versions of the store that refer to the table. */
+  /** The number of tree versions that refer to the table. */
   references = 0;
-  /** Whether no current version lists the table: the last reference then removes the file. */
+  /** Whether the current version no longer lists the table; the last release removes the file. */
   isObsolete = false;
-  /** How many deletes reads have skipped here that no snapshot needs (compaction-plan.ts). */
+  /**
+   * The number of droppable tombstones that reads have skipped in this table (compaction-plan.ts).
+   */
   deletesSkipped = 0;
   #keyCopies: Pick<TableFacts, "smallest" | "largest"> | undefined;
 
@@ -82,7 +90,7 @@ export class Table implements CacheOwner {
     this.#blocks = new Array(facts.blockCount).fill(undefined);
   }
 
-  /** Opens a table for a job, which reads it once and caches nothing. */
+  /** Opens a table for a background job, which reads it once without caching. */
   static openForJob(fileSystem: FileSystem, dir: string, id: number): Table {
     const file = openCached(fileSystem, tablePath(dir, id), "read");
     try {
@@ -94,7 +102,7 @@ export class Table implements CacheOwner {
     }
   }
 
-  /** The first and the last key for a policy, which may write into them. Made once: it is slow. */
+  /** Copies of the key bounds, for a policy that might modify them. Cached, as copying is slow. */
   get keyCopies(): Pick<TableFacts, "smallest" | "largest"> {
     this.#keyCopies ??= {
       smallest: new Uint8Array(this.facts.smallest),
@@ -108,10 +116,11 @@ export class Table implements CacheOwner {
     return compareKeys(smallest, key) <= 0 && compareKeys(key, largest) <= 0;
   }
 
-  /** Returns the result, and the block of the value; `seeker` has the place of the value in it. */
+  /** Looks up a key. If it is found, `seeker` holds the block and the position of the value. */
   get(key: Uint8Array, hash: number, sequence: number, seeker: TableSeeker): LookupResult {
     const { baseSequence } = this.facts;
-    // Entries older than every snapshot have age 0, and are always visible.
+    // Entries older than every snapshot have a relative sequence number of 0, and are always
+    // visible.
     const ageMax = Math.max(0, sequence - baseSequence + 1);
     const image = this.#image;
     if (image !== undefined) {
@@ -166,7 +175,7 @@ export class Table implements CacheOwner {
     this.map();
   }
 
-  /** Whether reads use so much of the table that it should be unpacked. */
+  /** Whether reads have loaded so much of the table that it should get an in-memory image. */
   get isWanted(): boolean {
     const blocksMin = Math.max(READ_BLOCKS_MIN, READ_SHARE * this.facts.blockCount);
     return this.#blocksRead >= blocksMin;
@@ -176,26 +185,26 @@ export class Table implements CacheOwner {
     return this.#image;
   }
 
-  /** Puts an image in the place of the cached blocks. */
+  /** Replaces the cached blocks with an image. */
   takeImage(parts: TableImageParts): void {
     this.refuseImage();
     this.#forgetBlocks();
     this.#image = new TableImage(parts);
   }
 
-  /** Asks for an image on behalf of another thread. */
+  /** Requests an image on behalf of another thread. */
   wantImage(): void {
     if (Number.isNaN(this.#blocksRead)) return;
     this.#blocksRead = Number.POSITIVE_INFINITY;
     this.#cache.onWanted(this);
   }
 
-  /** Ends the wish for an image. */
+  /** Marks the table as not eligible for an image, so that no further image is requested. */
   refuseImage(): void {
     this.#blocksRead = Number.NaN;
   }
 
-  /** Goes back to single blocks. */
+  /** Drops the image; reads use individually cached blocks again. */
   dropImage(): void {
     if (this.#image === undefined) return;
     const { memoryBytes } = this.#image;
@@ -218,15 +227,15 @@ export class Table implements CacheOwner {
     else this.#blocks[slot] = undefined;
   }
 
-  /** Removes everything from the cache, and closes the file. */
+  /** Removes the table's data from the cache, and closes the file. */
   close(): void {
     this.forget();
     this.file.closeSync();
   }
 
-  /** Removes everything from the cache. */
+  /** Removes the table's data from the cache. */
   forget(): void {
-    assert(this.references === 0, "I2: nobody reads a table that is closed");
+    assert(this.references === 0, "I2: a table must have no references when it is closed");
     if (this.#map !== undefined) this.#cache.remove(this.#map);
     this.#map = undefined;
     this.dropImage();
@@ -240,10 +249,10 @@ export class Table implements CacheOwner {
     }
   }
 
-  /** Returns the block where a scan begins, which is cached like that of a get. */
+  /** Returns the first block of a scan, and caches it as a get would. */
   firstBlock(number: number, onRead: (bytes: number) => void): Uint8Array {
     const found = this.#usedBlock(number) ?? this.#load(this.map().index, number, onRead);
-    // A cache of several threads lends its copy until the next call only.
+    // A block returned by the shared cache is valid only until the next call.
     return this.#cache.shared === undefined ? found : new Uint8Array(found);
   }
 
@@ -282,7 +291,10 @@ export class Table implements CacheOwner {
     const item = new CachedItem(block, this, number, block.length);
     this.#cache.add(item);
     this.#blocks[number] = item;
-    assert(this.#blocks[number] === item, "I1: a cached block is found again");
+    assert(
+      this.#blocks[number] === item,
+      "I1: a block must be found in the cache after it is added",
+    );
     this.countRead();
     return block;
   }
@@ -297,32 +309,32 @@ export class Table implements CacheOwner {
 
 const NO_BLOCK: Uint8Array = new Uint8Array(0);
 
-/** Holds the place of a found value. A store reuses one, so that lookups allocate nothing. */
+/** Holds the position of a found value. A store reuses one seeker, so lookups allocate nothing. */
 export class TableSeeker {
   readonly inBlock = new BlockSeeker();
   block = NO_BLOCK;
 
-  /** Drops the block, which may be in an image that nobody uses any more. */
+  /** Releases the block, which could otherwise keep an unused image alive. */
   forget(): void {
     this.block = NO_BLOCK;
   }
 }
 
-// The index of a table in memory has the offset of each block, and a lower bound of its keys.
+// The in-memory index of a table holds the offset of each block and a lower bound on its keys.
 //
-// All keys of a table share the common prefix of its smallest and largest key, so the next four
-// bytes distinguish most bounds. The search compares these as numbers, and whole keys only if they
-// are equal.
+// All keys of a table share the common prefix of its smallest and largest keys, so the next four
+// bytes distinguish most bounds. The search compares those bytes as numbers, and compares full keys
+// only if they are equal.
 
 export class TableIndex {
-  /** The offset of block `i` in the file, and at the end that of the end of the last block. */
+  /** The file offset of each block, followed by the end offset of the last block. */
   readonly offsets: Float64Array;
   readonly #commonLength: number;
   readonly #words: Uint32Array;
   readonly #bounds: Uint8Array;
   readonly #boundEnds: Uint32Array;
 
-  /** `block` is the index block; `smallest` and `largest` are the keys of the table. */
+  /** `block` is the index block; `smallest` and `largest` are the table's key bounds. */
   constructor(block: Uint8Array, smallest: Uint8Array, largest: Uint8Array) {
     const run = new EntryRun();
     run.decode(block, 0);
@@ -365,7 +377,7 @@ export class TableIndex {
       if (bound < word || (bound === word && this.#boundIsAtOrBefore(middle, key))) low = middle;
       else high = middle - 1;
     }
-    assert(low < this.#words.length, "a table has a block");
+    assert(low < this.#words.length, "a table must have at least one block");
     return low;
   }
 
@@ -376,14 +388,14 @@ export class TableIndex {
   }
 }
 
-/** Returns four bytes of the key from `from` on, big-endian, padded with zeros. */
+/** Returns the four key bytes starting at `from` as a big-endian number, padded with zeros. */
 function wordOf(bytes: Uint8Array, start: number, length: number, from: number): number {
   let word = 0;
   for (let i = from; i < from + 4; i++) word = (word << 8) | (i < length ? bytes[start + i]! : 0);
   return word >>> 0;
 }
 
-/** The memory of a cached item beyond its bytes: its object, and its place in the ring. */
+/** The memory overhead of a cached item: its object and its entry in the ring. */
 const OVERHEAD_BYTES = 128;
 
 /** The owner of cached items: a table. */
@@ -398,9 +410,9 @@ export class CachedItem<T> {
   /** The number by which the owner identifies the item. */
   readonly slot: number;
   readonly chargeBytes: number;
-  /** Set by each use of the item; cleared by the hand of the clock. */
+  /** The reference bit: set by each use of the item, and cleared by the clock hand. */
   wasUsed = false;
-  /** The place in the ring of the cache; -1 when it is not cached. */
+  /** The index in the cache's ring; -1 when the item is not cached. */
   place = -1;
 
   constructor(content: T, owner: CacheOwner, slot: number, contentBytes: number) {
@@ -411,9 +423,10 @@ export class CachedItem<T> {
   }
 }
 
-// The cache holds blocks, and the index and filter of each table, up to a limit in bytes. Eviction
-// is CLOCK with one bit, which is not set for new items: items used once are evicted before those
-// used twice. A scan adds only the block of each level where it begins.
+// The cache holds blocks, and the index and filter of each table, up to a size limit in bytes.
+// Eviction uses the CLOCK algorithm with one reference bit, which is clear for new items, so items
+// used once are evicted before items used twice. A scan caches only the first block that it reads
+// in each level.
 
 export class BlockCache {
   #capacityBytes: number;
@@ -423,9 +436,9 @@ export class BlockCache {
   #usedBytes = 0;
   hits = 0;
   misses = 0;
-  /** Takes the blocks instead, if other threads read the store too. */
+  /** If other threads also read the store, blocks are kept in this shared cache instead. */
   shared: SharedBlocks | undefined;
-  /** Called when a table becomes worth unpacking. */
+  /** Called when a table has been read enough to be worth an in-memory image. */
   onWanted: (table: Table) => void = () => {};
 
   constructor(capacityBytes: number) {
@@ -456,14 +469,14 @@ export class BlockCache {
     this.#usedBytes += item.chargeBytes;
   }
 
-  /** Removes an item that its owner drops by itself. */
+  /** Removes an item at the request of its owner, without calling `evict`. */
   remove(item: CachedItem<unknown>): void {
-    assert(this.#ring[item.place] === item, "I4: what is removed was in the ring");
+    assert(this.#ring[item.place] === item, "I4: an item to remove must be in the ring");
     this.#ring[item.place] = undefined;
     this.#free.push(item.place);
     item.place = -1;
     this.#usedBytes -= item.chargeBytes;
-    assert(this.#usedBytes >= 0, "I3: the charges add up");
+    assert(this.#usedBytes >= 0, "I3: the used bytes of the cache must not be negative");
   }
 
   #evictOne(): void {

@@ -1,17 +1,19 @@
-// The state of a store: the active memtable, sealed ones that wait for their flush, and the version
-// of the tables. `TreeFiles` has the files on disk, and the manifest that lists them.
+// The in-memory state of a store: the active memtable, the sealed memtables that await a flush, and
+// the current version of the tables. `TreeFiles` manages the files on disk and the manifest that
+// lists them.
 //
-// Read path of one key (`get`), newest first, until the key is found:
-//   1. the memtable
-//   2. sealed memtables
-//   3. tables of level 0, one after the other
+// Read path of one key (`get`), newest data first, until the key is found:
+//   1. the active memtable
+//   2. the sealed memtables
+//   3. the tables of level 0, in order
 //   4. in every deeper level, the one table that covers the key
 //
 // Invariants:
-//  I1. Newer places are searched first, so the newest version of a key is found first.
-//  I2. State in memory changes only after the manifest was written.
-//  I3. The log of the active memtable is the last entry of the manifest, and the only `open` one.
-//  I4. An id is used for one file, and never again.
+//  I1. Newer memtables and tables are searched first, so the newest version of a key is found
+//      first.
+//  I2. In-memory state changes only after the manifest has been written.
+//  I3. The log of the active memtable is the last entry of the manifest, and the only `open` entry.
+//  I4. File ids are never reused.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -38,7 +40,7 @@ import { valueFileName, valueFilePath } from "./value-file.ts";
 import { ValueFiles } from "./value-reader.ts";
 import { type Placed, TreeVersion } from "./version.ts";
 
-/** The share of the memtable that is full when the thread of the first flush starts. */
+/** The fill fraction of the memtable at which the worker thread for the first flush is started. */
 const NEARLY_FULL = 0.75;
 
 export class Tree {
@@ -48,7 +50,7 @@ export class Tree {
   readonly writer: LogWriter;
   readonly files: TreeFiles;
   readonly runs = new RunPool();
-  /** Cursors that may read memtables which are no longer part of the tree. */
+  /** The number of open cursors; they may read memtables that are no longer part of the tree. */
   openScans = 0;
   readonly recovery: Record<string, number | string | boolean>;
   readonly #options: EngineOptions;
@@ -58,13 +60,13 @@ export class Tree {
   #active: Memtable;
   #sealed: Memtable[] = [];
   #version: TreeVersion;
-  /** The sequence of the last write. */
+  /** The sequence number of the last write. */
   sequence: number;
-  /** Tells other threads of changes, once the tree is shared. */
+  /** Sends updates to the reader threads; undefined until the tree is shared. */
   #tell: ((news: TreeNews) => void) | undefined;
   #atomically: OwnedEngine["atomically"] = (change) => change();
 
-  /** Throws EngineError for damage; then no file is open. */
+  /** Throws EngineError if the store is corrupt, and leaves no file open in that case. */
   constructor(options: EngineOptions, settings: LsmSettings) {
     this.#options = options;
     this.#settings = settings;
@@ -119,20 +121,20 @@ export class Tree {
     for (const memtable of [...this.#sealed, this.#active]) memtable.share(this.#tellMemtables);
   }
 
-  /** Has the table unpacked, since another thread reads much of it. */
+  /** Requests an in-memory image of a table that another thread reads heavily. */
   wantImage(id: number): void {
     const table = this.#version.tables().find(({ facts }) => facts.id === id);
     table?.wantImage();
   }
 
-  /** Divides the cache for so many threads. */
+  /** Divides the cache budget among the given number of threads. */
   divideCache(threads: number): void {
     this.#seeker.forget();
     this.#budget.divide(this.#version.tables(), threads);
     this.#tellMemtables();
   }
 
-  /** Tells all of the tree. */
+  /** Sends the complete current state of the tree. */
   describe(tell: (news: TreeNews) => void): void {
     const memtables = [...this.#sealed, this.#active].reverse().map(({ image, slots }) => {
       return { memory: image.buffer.bytes.buffer as SharedArrayBuffer, slots };
@@ -150,13 +152,13 @@ export class Tree {
     if (this.#tell !== undefined) this.describe(this.#tell);
   };
 
-  /** The memory of the cache that is in use, also by what threads share. */
+  /** The cache memory in use, including table images and the cache shared between threads. */
   get cachedBytes(): number {
     const { usedBytes, shared } = this.cache;
     return usedBytes + imagesBytesOf(this.#version.tables()) + (shared?.sizeBytes ?? 0);
   }
 
-  /** Returns the newest value up to `sequence`, which the caller owns; undefined if absent. */
+  /** Returns a copy of the newest value up to `sequence`, or undefined if there is none. */
   get(key: Uint8Array, hash: number, sequence: number): Uint8Array | undefined {
     const offset = this.#active.findAsOf(hash, key, sequence);
     if (offset !== 0) return this.#imageValue(this.#active.image, offset);
@@ -183,17 +185,17 @@ export class Tree {
     return undefined;
   }
 
-  /** Returns whether the memtable has room for so many bytes of records, and a sync mark. */
+  /** Returns whether the memtable has space for `length` bytes of records plus a sync mark. */
   hasRoom(length: number): boolean {
     return this.writer.endOffset + length + 64 <= this.#active.image.capacityBytes;
   }
 
-  /** Whether a flush is so near that its thread should load its modules. */
+  /** Whether a flush is close enough that the worker thread should start loading its modules. */
   get isNearlyFull(): boolean {
     return this.writer.endOffset > NEARLY_FULL * this.#active.image.capacityBytes;
   }
 
-  /** Seals the memtable, and starts another one with room for at least `length` bytes. */
+  /** Seals the memtable, and starts a new one with space for at least `length` bytes. */
   roll(length: number): void {
     this.writer.seal();
     const { endOffset } = this.writer;
@@ -201,7 +203,7 @@ export class Tree {
     const next = this.files.newMemtable(sizeBytes);
     const full = this.#active;
     full.seal(endOffset);
-    // An empty memtable, too small for a single record, needs no flush.
+    // An empty memtable, replaced because it was too small for one record, needs no flush.
     const sealed = full.isEmpty ? this.#sealed : [...this.#sealed, full];
     try {
       this.files.list(this.#version, sealed, next);
@@ -220,7 +222,7 @@ export class Tree {
 
   /** Adds the table of a flushed memtable to level 0. If it throws, the tree is unchanged. */
   installFlush(memtable: Memtable, facts: TableFacts): void {
-    assert(this.#sealed[0] === memtable, "I1: memtables are flushed in the order of their writes");
+    assert(this.#sealed[0] === memtable, "I1: memtables must be flushed oldest first");
     const table = this.files.openTable(facts);
     table.deletesSkipped = memtable.deletesSkipped;
     const version = this.#version.edited(new Set(), [{ level: 0, table }]);
@@ -229,27 +231,27 @@ export class Tree {
     this.#sealed = sealed;
     this.#tellMemtables();
     this.files.removeLog(memtable);
-    // Other threads may still read it.
+    // Reuse the memory only if no cursor or other thread can still read it.
     if (this.openScans === 0 && this.#tell === undefined) this.files.recycle(memtable);
   }
 
-  /** Whether the cache has room for the images of all tables (table-image.ts). */
+  /** Whether the images of all tables (table-image.ts) fit in the cache budget. */
   get fitsUnpacked(): boolean {
     return this.#budget.fits(this.#version.tables());
   }
 
-  /** Has all threads read the image instead of the table, if there is still room. */
+  /** Makes all threads read the table from its image, if the image still fits in the budget. */
   takeImage(table: Table, parts: TableImageParts): void {
     const tables = this.#version.tables();
     if (table.isObsolete || !this.#budget.fits(tables)) return;
-    // It may be larger than it was estimated to be.
+    // The image may be larger than estimated.
     if (this.#budget.hasRoom(tables, partsBytes(parts))) table.takeImage(parts);
     else table.refuseImage();
     this.#budget.divide(tables);
     this.#tellMemtables();
   }
 
-  /** Replaces tables by others. If it throws, the tree is unchanged. */
+  /** Replaces the `removed` tables with the `added` tables. If it throws, the tree is unchanged. */
   installTables(removed: readonly Table[], added: readonly Placed[]): void {
     const version = this.#version.edited(new Set(removed), added);
     const kept = new Set(added.map(({ table }) => table));
@@ -257,13 +259,16 @@ export class Tree {
     this.#install(version, this.#sealed, [...kept], () => {
       for (const table of obsolete) {
         table.isObsolete = true;
-        // Cursors go on with single blocks.
+        // Open cursors fall back to reading individual blocks.
         table.dropImage();
       }
     });
   }
 
-  /** Writes all lengths to the manifest, for the next open to verify, and closes every file. */
+  /**
+   * Closes every file. If the store is healthy, first records all file lengths in the manifest, so
+   * that the next open can verify them.
+   */
   close(isSound: boolean): void {
     try {
       if (isSound)
@@ -283,7 +288,10 @@ export class Tree {
     return bytes;
   }
 
-  /** Continues the last log if it has room and our durability level; otherwise starts a new one. */
+  /**
+   * Resumes the last log if it is less than half full and has the same durability level; otherwise
+   * starts a new log.
+   */
   #start({ memtables, lastDurability }: RecoveredStore): Memtable {
     const { memtableBytes } = this.#settings;
     const last = memtables.at(-1);
@@ -327,7 +335,7 @@ export class Tree {
     try {
       this.files.list(version, sealed, this.#active);
     } catch (error) {
-      // If the content of the manifest is unknown, no file that it may list is removed.
+      // The manifest may or may not list the new tables, so close them but keep their files.
       for (const table of fresh) if (table.references === 0) this.files.giveUpTable(table);
       throw error;
     }
@@ -336,7 +344,7 @@ export class Tree {
     this.#version = version.hold();
     this.#seeker.forget();
     this.#budget.divide(version.tables());
-    // With a flush, its memtable goes at the same time (`installFlush`).
+    // After a flush, `installFlush` sends the update once it has also removed the memtable.
     if (sealed === this.#sealed) this.#tellMemtables();
     before.release();
   }
@@ -372,13 +380,15 @@ class TreeFiles {
   #lastId: number;
   /** All open tables, including those that only a cursor still reads. */
   readonly #tables = new Set<Table>();
-  /** The value files that they point to. */
+  /** The value files that the open tables point to. */
   readonly values: ValueFiles;
-  /** The folder has this format, or a newer one. */
+  /** A lower bound on the format version of the store's directory. */
   #format = LSM_IDENTITY.format;
   #freed = Promise.resolve();
   #isClosed = false;
-  /** Unused images: the runtime frees shared memory late, and zeroes new memory. */
+  /**
+   * Log images kept for reuse, because the runtime frees shared memory late and zeroes new memory.
+   */
   readonly #spareImages: LogImage[] = [];
 
   constructor(
@@ -400,7 +410,7 @@ class TreeFiles {
     });
   }
 
-  /** Returns an id that no file has had (I4). */
+  /** Returns a file id that has never been used (I4). */
   nextId(): number {
     return ++this.#lastId;
   }
@@ -428,7 +438,7 @@ class TreeFiles {
     return opened;
   }
 
-  /** Makes a table of an open file, and opens the value files that it points to. */
+  /** Wraps an open file in a `Table`, and opens the value files that it points to. */
   adoptTable(file: File, facts: TableFacts): Table {
     this.values.hold(facts.valueUses);
     const table = new Table(file, facts, this.#cache, this.#counters);
@@ -444,7 +454,7 @@ class TreeFiles {
     this.values.release(table.facts.valueUses);
   }
 
-  /** Closes every table, even if it is in use; another process may own the folder from now on. */
+  /** Closes every table, even if it is in use; another process may open the store from now on. */
   closeTables(): void {
     this.#isClosed = true;
     const listed = [...this.#tables].filter(({ isObsolete }) => !isObsolete);
@@ -452,21 +462,24 @@ class TreeFiles {
     for (const table of listed) this.giveUpTable(table);
   }
 
-  /** Closes and removes a table that is neither read nor in the manifest. */
+  /** Closes and removes a table that has no readers and is not in the manifest. */
   removeTable(table: Table): void {
     if (this.#isClosed) return;
     table.forget();
     this.#dropTable(table);
   }
 
-  /** The value files that only this table pointed to go with it. */
+  /** Removes a table, and the value files that no other table points to. */
   #dropTable(table: Table): void {
     this.#tables.delete(table);
     this.#discard(table.file);
     for (const file of this.values.release(table.facts.valueUses)) this.#removeFile(file);
   }
 
-  /** Removes an open file. Its blocks are freed on another thread, so that this one answers on. */
+  /**
+   * Removes an open file. The file is closed on another thread, because freeing its disk blocks
+   * would stall this thread.
+   */
   #discard(file: File): void {
     if (file.close === undefined || this.#isClosed || this.#options.background === "inline") {
       ignoreIoErrors(() => file.closeSync());
@@ -478,12 +491,12 @@ class TreeFiles {
     this.#freed = closed.then(() => {});
   }
 
-  /** Resolves when the files that were removed so far are closed. It never rejects. */
+  /** Resolves when all files removed so far have been closed. Never rejects. */
   get freed(): Promise<void> {
     return this.#freed;
   }
 
-  /** Removes a file that is in no manifest; if that fails, the next open does it. */
+  /** Removes a file that the manifest does not list. If that fails, the next open removes it. */
   #removeFile(file: File): void {
     ignoreIoErrors(() => this.#options.fileSystem.removeSync(file.path));
   }
@@ -497,12 +510,12 @@ class TreeFiles {
     return new Memtable({ id, file }, image);
   }
 
-  /** Keeps the image of an unused memtable for the next one. */
+  /** Keeps the log image of a flushed memtable for reuse by the next memtable. */
   recycle({ image }: Memtable): void {
     if (this.#spareImages.length < SPARE_IMAGES_MAX) this.#spareImages.push(image);
   }
 
-  /** Opens the logs again for a reader, which closes them: a flush may remove them meanwhile. */
+  /** Opens new descriptors for the logs, which a flush may remove. The caller must close them. */
   reopenLogs(
     sealed: readonly Memtable[],
     active: Memtable,
@@ -515,14 +528,14 @@ class TreeFiles {
     }));
   }
 
-  /** Closes a log that could not be listed. Its file stays if the manifest may list it. */
+  /** Closes a new log after a failed manifest write. Keeps its file if the manifest may list it. */
   discardLog({ log }: Memtable, error: unknown): void {
     log.file.closeSync();
     const isUnknown = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
     if (!isUnknown) this.#removeFile(log.file);
   }
 
-  /** Removes a log whose records are in a table, after any running sync of it. */
+  /** Removes a log whose records are in a table, once any sync in progress has finished. */
   removeLog({ log }: Memtable): void {
     const close = (): void => this.#discard(log.file);
     const syncing = this.#writer.forget(log.file);
@@ -531,8 +544,9 @@ class TreeFiles {
   }
 
   /**
-   * Writes the manifest. If it throws an EngineError, the old one is still valid, except after
-   * ENGINE_READ_ONLY: then it is unknown which one is, and writing ends.
+   * Writes the manifest. If this throws an EngineError, the old manifest is still valid. The
+   * exception is ENGINE_READ_ONLY: it is then unknown which manifest is valid, and the store stops
+   * accepting writes.
    */
   list(
     version: TreeVersion,
@@ -558,7 +572,7 @@ class TreeFiles {
     const open = entries.filter((entry) => entry.sizeBytes === undefined);
     assert(
       open.every((entry) => entry === entries.at(-1)),
-      "I3: only the last one is open",
+      "I3: only the last manifest entry may be open",
     );
     try {
       const { format } = version;

@@ -1,4 +1,5 @@
-// Unpacks a table into memory, as a job in the background (compactor.ts).
+// The background job (compactor.ts) that decompresses a table into an in-memory image
+// (table-image.ts).
 
 import type { FileSystem } from "../storage/filesystem.ts";
 import { EntryRun } from "./block.ts";

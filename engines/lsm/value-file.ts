@@ -1,22 +1,25 @@
-// Large values are kept apart from their keys, so that a compaction moves pointers and not values
-// (after WiscKey, Lu et al., 2016, and the blob files of RocksDB).
+// Large values are stored separately from their keys, so that compaction moves pointers instead of
+// values (as in WiscKey, Lu et al., 2016, and RocksDB's blob files).
 //
 // Design:
-//  1. A write goes through log and memtable like any other. The flush separates: a value of at
-//     least `largeValueBytes` goes into the value file of the new table, which has a pointer in its
-//     place. A compaction does the same with large values that it finds in tables.
-//  2. A value file has the format of a log (storage/log-file.ts), of puts in the order of their
-//     keys. So every read of a value checks it, and repair can tell whose it is.
+//  1. A write goes through the log and the memtable as usual. The flush separates keys from values:
+//     a value of at least `largeValueBytes` is written to the value file of the new table, and the
+//     table stores a pointer to it. A compaction does the same with any large values that it finds
+//     in tables.
+//  2. A value file has the format of a log (storage/log-file.ts) that holds puts in key order.
+//     Every read of a value therefore verifies a checksum, and repair can determine which key a
+//     value belongs to.
 //  3. The value file is synced before the table that points to it, and the table before the
-//     manifest that lists both. What no manifest lists is removed at the next open.
-//  4. The tail of a table says how many bytes of which value files it points to. The sum over all
-//     tables is what is live of a file; nothing else is counted that a crash could make wrong. A
-//     value becomes garbage when a compaction drops its pointer.
-//  5. A compaction that meets a pointer to a file that is less than half live moves the value to
-//     the file of its output. If more than half of all value files is garbage, a table that points
-//     to such a file is rewritten for that alone (compaction-plan.ts). So space is reclaimed by
-//     bytes written, and moving values costs at most as many bytes as it frees.
-//  6. A file goes with the last table that points to it, which cursors and snapshots may hold.
+//     manifest that lists both. Files that the manifest does not list are removed at the next open.
+//  4. The tail of a table records how many bytes of each value file the table points to. The sum
+//     over all tables gives the live bytes of a file, so there is no separate counter that a crash
+//     could invalidate. A value becomes garbage when a compaction drops its pointer.
+//  5. When a compaction finds a pointer into a file that is less than half live, it moves the value
+//     to its own output file. If more than half of all value file bytes are garbage, a table that
+//     points to such a file is rewritten just for this purpose (compaction-plan.ts). Reclamation is
+//     thus driven by writes, and moving values writes at most as many bytes as it frees.
+//  6. A value file is removed together with the last table that points to it. Cursors and snapshots
+//     may keep that table alive.
 //
 //   pointer := fileId: varint, offset of the record: varint, length of the value: varint
 
@@ -35,12 +38,12 @@ import {
 } from "../storage/record.ts";
 import { VARINT_BYTES_MAX, writeVarint } from "../storage/varint.ts";
 
-/** What a table points to in a value file. */
+/** Describes how much of one value file a table points to. */
 export interface ValueUse {
   readonly id: number;
   /** The size of the file. */
   readonly fileBytes: number;
-  /** The size of the records that are pointed to. */
+  /** The total size of the records that the table points to. */
   readonly liveBytes: number;
 }
 
@@ -52,7 +55,7 @@ export function valueFilePath(dir: string, id: number): string {
   return `${dir}/${valueFileName(id)}`;
 }
 
-/** A pointer from a verified block. It is reused, so that reads allocate nothing. */
+/** A pointer decoded from a verified block. Instances are reused, so reads allocate nothing. */
 export class ValuePointer {
   fileId = 0;
   offset = 0;
@@ -85,14 +88,15 @@ export class ValuePointer {
 const WRITE_BYTES = 256 * 1024;
 
 /**
- * The write buffer of the last finished file, reused by the next, since a new one has to be cleared
- * and collected.
+ * The write buffer of the last finished file, reused by the next file to avoid zeroing and
+ * garbage-collecting a new buffer.
  */
 let spare: RecordBuffer | undefined;
 const NO_BUFFER = newRecordBuffer(0);
 
-// What a table has in value files: its own one, which the first large value creates, and those that
-// the pointers of its inputs lead to.
+// Writes a table's own value file, which is created for the first large value, and counts the bytes
+// that the table references in each value file, including files inherited from the compaction
+// inputs.
 
 export class ValueOutput {
   readonly #fileSystem: FileSystem;
@@ -108,7 +112,7 @@ export class ValueOutput {
   #buffered = 0;
   #written = LOG_HEADER_BYTES;
 
-  /** `sizes` has the sizes of the value files that the inputs of the table point to. */
+  /** @param sizes the sizes, by id, of the value files that the compaction inputs point to */
   constructor(
     fileSystem: FileSystem,
     dir: string,
@@ -121,7 +125,7 @@ export class ValueOutput {
     this.#sizes = sizes;
   }
 
-  /** The size of the table's own file. */
+  /** The size of the table's own value file. */
   get sizeBytes(): number {
     return this.#file === undefined ? 0 : this.#written + this.#buffered;
   }
@@ -141,7 +145,7 @@ export class ValueOutput {
     return this.#pointer.encode(this.pointerBytes);
   }
 
-  /** Notes that the table has the pointer at `at`. */
+  /** Records that the table contains the pointer at `at`. */
   note(bytes: Uint8Array, at: number, keyLength: number): void {
     this.#pointer.decode(bytes, at);
     const { fileId, valueLength } = this.#pointer;
@@ -149,7 +153,7 @@ export class ValueOutput {
     this.#liveBytes.set(fileId, liveBytes + recordBytes(keyLength, valueLength));
   }
 
-  /** Syncs the file, and returns all that the table points to. */
+  /** Syncs the file, and returns the table's use of each value file that it points to. */
   finish(): ValueUse[] {
     const { sizeBytes } = this;
     if (this.#file !== undefined) {
@@ -170,7 +174,7 @@ export class ValueOutput {
   }
 
   #create(): File {
-    // A crash may have left a file of this name, which is in no manifest.
+    // A crash may have left an orphaned file with this name, which no manifest lists.
     this.#fileSystem.removeSync(this.#path);
     this.#file = this.#fileSystem.openSync(this.#path, "create");
     writeLogHeader(this.#file, this.#id, "sync", 0);
@@ -188,8 +192,8 @@ export class ValueOutput {
 }
 
 /**
- * Reads `length` bytes from `offset` on, and returns how many there were: at least the first
- * `neededBytes`.
+ * Reads up to `length` bytes at `offset`, and returns the number of bytes read. Throws
+ * ENGINE_CORRUPTION if that is less than `neededBytes`.
  */
 export function readValues(
   file: File,
@@ -205,11 +209,11 @@ export function readValues(
   } catch (cause) {
     throw ioError(cause, `cannot read ${file.path}`, file.path);
   }
-  if (count < neededBytes) throw corruption(file.path, offset + count, "a value is cut short");
+  if (count < neededBytes) throw corruption(file.path, offset + count, "truncated value");
   return count;
 }
 
-/** Throws ENGINE_CORRUPTION unless the record at `at` is whole, and the one that is pointed to. */
+/** Throws ENGINE_CORRUPTION unless the record at `at` is intact and matches the pointer. */
 export function checkValue(
   file: File,
   { fileId, offset, valueLength }: ValuePointer,
@@ -221,5 +225,5 @@ export function checkValue(
     verifyRecord(buffer, at, recordBytes(keyLength, valueLength), fileId, offset) &&
     keyLengthAt(buffer, at) === keyLength &&
     valueLengthAt(buffer, at) === valueLength;
-  if (!isWhole) throw corruption(file.path, offset, "a value does not verify");
+  if (!isWhole) throw corruption(file.path, offset, "value record failed verification");
 }

@@ -1,5 +1,5 @@
-// Reads the values that tables point to (value-file.ts): one for a get, with one read and no copy,
-// or many in the order of their keys, with one read for several.
+// Reads the values that tables point to (value-file.ts). `ValueFiles` reads a single value for a
+// get, with one read and no copy. `ValueReader` reads many values in key order, with read-ahead.
 
 import type { File } from "../storage/filesystem.ts";
 import {
@@ -11,7 +11,7 @@ import {
 } from "../storage/record.ts";
 import { checkValue, readValues, ValuePointer, type ValueUse } from "./value-file.ts";
 
-/** The open value files of a store. Each is held by the tables that point to it. */
+/** The open value files of a store, reference-counted by the tables that point to them. */
 export class ValueFiles {
   readonly #openFile: (id: number) => File;
   readonly #onRead: (bytes: number) => void;
@@ -24,7 +24,9 @@ export class ValueFiles {
     this.#onRead = onRead;
   }
 
-  /** Opens the files that are not open yet. If it throws, none of them is held. */
+  /**
+   * Takes a reference to each file, opening it if needed. If this throws, no reference is taken.
+   */
   hold(uses: readonly ValueUse[]): void {
     const held: ValueUse[] = [];
     try {
@@ -40,7 +42,7 @@ export class ValueFiles {
     }
   }
 
-  /** Closes the files that nobody holds any more, and returns them. */
+  /** Drops a reference to each file. Closes and returns the files that have no references left. */
   release(uses: readonly ValueUse[]): File[] {
     const closed: File[] = [];
     for (const { id } of uses) {
@@ -58,10 +60,10 @@ export class ValueFiles {
     this.#open.clear();
   }
 
-  /** Returns a file that is held. */
+  /** Returns an open file; a reference to it must be held. */
   readonly fileOf = (id: number): File => this.#open.get(id)!.file;
 
-  /** Reads the value of the pointer at `at`; the caller owns it. */
+  /** Reads the value of the pointer at `at`. The caller owns the result. */
   get(bytes: Uint8Array, at: number, keyLength: number): Uint8Array {
     const pointer = this.#pointer;
     pointer.decode(bytes, at);
@@ -77,14 +79,15 @@ export class ValueFiles {
   }
 }
 
-/** A window reads ahead when the next value is at most this far from the last. */
+/** A window reads ahead when the next value is at most this far from its buffered range. */
 const NEAR_BYTES = 64 * 1024;
 const AHEAD_BYTES_MAX = 256 * 1024;
-/** All windows of a reader together read ahead about so much. */
+/** The approximate read-ahead limit for all windows of a reader combined. */
 const ALL_AHEAD_BYTES = 4 * 1024 * 1024;
 
-// Neighbours in the order of keys are neighbours in the value file of a flush. After compactions
-// they are in several files, so that each file has a window of its own, which moves one way.
+// In the value file written by a flush, values of adjacent keys are adjacent. After compactions
+// they are spread over several files, so each file gets its own read window, which moves in one
+// direction.
 
 export class ValueReader {
   readonly #fileOf: (id: number) => File;
@@ -92,11 +95,11 @@ export class ValueReader {
   readonly #onRead: (bytes: number) => void;
   readonly #windows = new Map<number, ValueWindow>();
   readonly pointer = new ValuePointer();
-  /** The last value that was read is `bytes[start..start + length)`, until the next read. */
+  /** The most recently read value is `bytes[start..start + length)`, valid until the next read. */
   bytes: Uint8Array = new Uint8Array(0);
   start = 0;
   length = 0;
-  /** The sequence of its write. */
+  /** The sequence number of the most recently read value. */
   sequence = 0;
 
   constructor(
@@ -143,7 +146,7 @@ class ValueWindow {
     this.#onRead = onRead;
   }
 
-  /** Returns the place in `buffer` of the record at `offset`. All lengths are multiples of 4. */
+  /** Returns the index in `buffer` of the record at `offset`. All lengths are multiples of 4. */
   locate(offset: number, length: number, aheadMax: number, reverse: boolean): number {
     const end = offset + length;
     if (offset >= this.#from && end <= this.#to) return offset - this.#from;
@@ -154,7 +157,7 @@ class ValueWindow {
     const from = reverse ? Math.max(0, end - wanted) : offset;
     const needed = end - from;
     if (wanted > this.buffer.bytes.length) this.buffer = newRecordBuffer(wanted);
-    // After an error nothing of the buffer counts.
+    // Invalidate the buffer first, in case the read fails.
     this.#to = 0;
     const count = readValues(this.file, this.buffer, 0, reverse ? needed : wanted, from, needed);
     this.#onRead(count);

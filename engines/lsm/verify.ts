@@ -1,4 +1,4 @@
-// Reads and checks every byte of an open store, or of the tables of a closed one.
+// Reads and verifies every byte of an open store, or of the tables of a closed store.
 
 import type { Durability, VerifyProblem, VerifyReport } from "../engine.ts";
 import { corruption, EngineError } from "../errors.ts";
@@ -16,12 +16,12 @@ import { ValuePointer, valueFileName } from "./value-file.ts";
 import { LEVELS_MAX, type Placed, TreeVersion } from "./version.ts";
 
 const AHEAD_BYTES = 1024 * 1024;
-/** Other work can run after this many entries. */
+/** Verification yields to the event loop after this many entries. */
 const PAUSE_ENTRIES = 20_000;
-/** What is read at once of a record whose key is compared. */
+/** The read size for fetching the header and key of a value record. */
 const HEAD_BYTES = 1024;
 
-/** Returns the damage; throws only for other failures. */
+/** Returns a report of any corruption found; throws only for other failures. */
 export async function verifyTree(tree: Tree, durability: Durability): Promise<VerifyReport> {
   tree.writer.writeAll();
   const version = tree.version.hold();
@@ -58,26 +58,30 @@ export async function verifyTree(tree: Tree, durability: Durability): Promise<Ve
   }
 }
 
-/** Value files that were read and checked, so that tables can be checked against them. */
+/** Tracks verified value files, so that the pointers in tables can be checked against them. */
 class CheckedValues {
-  /** Undefined for a damaged file. */
+  /** A read window for each value file, by id; undefined for a corrupt file. */
   readonly #files = new Map<number, LogWindow | undefined>();
   readonly #pointer = new ValuePointer();
 
-  /** Returns the first damage. */
+  /** Verifies a value file, and returns the first problem, if any. */
   async verify(file: File, id: number, sizeBytes: number): Promise<VerifyProblem | undefined> {
     const { problems } = await verifyLogFiles([{ file, id, sizeBytes }], "sync");
     this.#files.set(id, problems.length === 0 ? new LogWindow(file, HEAD_BYTES) : undefined);
     return problems[0];
   }
 
-  /** Throws ENGINE_CORRUPTION unless the pointer leads to a value of its key. */
+  /** Throws ENGINE_CORRUPTION unless the pointer leads to a record with the same key and length. */
   check(table: File, { run, keyStart, keyLength, valueStart }: EntrySource): void {
     const pointer = this.#pointer;
     pointer.decode(run.values, valueStart);
     const { fileId, offset, valueLength } = pointer;
     if (!this.#files.has(fileId)) {
-      throw corruption(table.path, 0, `it points to ${valueFileName(fileId)}, which is not listed`);
+      throw corruption(
+        table.path,
+        0,
+        `the table points to ${valueFileName(fileId)}, which the manifest does not list`,
+      );
     }
     const window = this.#files.get(fileId);
     if (window === undefined) return;
@@ -97,17 +101,21 @@ class CheckedValues {
       ) === 0;
     if (isOurs) return;
     const place = `offset ${offset} of ${valueFileName(fileId)}`;
-    throw corruption(table.path, 0, `it points to ${place}, where its value is not`);
+    throw corruption(
+      table.path,
+      0,
+      `the table points to ${place}, which does not hold the expected value`,
+    );
   }
 }
 
-/** Reads tables of a closed store, one after the other, and caches no blocks. */
+/** Verifies the tables of a closed store one at a time, without caching blocks. */
 export class ClosedTables {
   readonly #cache = new BlockCache(0);
   readonly #values = new CheckedValues();
   readonly #placed: Placed[] = [];
 
-  /** Reads and checks a value file, which must come before the tables. Throws for damage. */
+  /** Verifies a value file; call it before verifying tables. Throws on corruption. */
   async verifyValues(file: File, id: number): Promise<void> {
     const problem = await this.#values.verify(file, id, file.sizeSync());
     if (problem === undefined) return;
@@ -115,12 +123,13 @@ export class ClosedTables {
     throw new EngineError("ENGINE_CORRUPTION", message, { file: file.path, offset });
   }
 
-  /** Reads and checks every byte; returns the number of entries. Throws for damage. */
+  /** Verifies every byte of a table, and returns the number of entries. Throws on corruption. */
   async verify(file: File, id: number, level: number): Promise<number> {
     const facts = readFacts(file, id);
-    if (!(level >= 0 && level < LEVELS_MAX)) throw corruption(file.path, 0, `level ${level}`);
+    if (!(level >= 0 && level < LEVELS_MAX))
+      throw corruption(file.path, 0, `invalid level ${level}`);
     const counters = noTableCounters();
-    // A table allocates a pointer for each cached block; here there are none.
+    // A table allocates a cache slot per block. No block is cached here, so skip that allocation.
     const table = new Table(file, { ...facts, blockCount: 0 }, this.#cache, counters);
     this.#placed.push({ level, table });
     return await verifyTable(table, this.#values);
@@ -141,7 +150,7 @@ export class ClosedTables {
   }
 }
 
-/** Returns the number of entries. Throws for damage. */
+/** Verifies a table, and returns the number of entries. Throws on corruption. */
 async function verifyTable(table: Table, values: CheckedValues): Promise<number> {
   const { facts, file } = table;
   const pause = new Uint8Array(1);
@@ -172,7 +181,7 @@ async function verifyTable(table: Table, values: CheckedValues): Promise<number>
     if (entries % PAUSE_ENTRIES === 0) await file.read(pause, 0, 1, 0);
   }
   if (entries !== facts.entryCount) {
-    const what = `${file.path} has ${entries} entries, not ${facts.entryCount}`;
+    const what = `${file.path} has ${entries} entries, expected ${facts.entryCount}`;
     throw new EngineError("ENGINE_CORRUPTION", what, { file: file.path, offset: 0 });
   }
   return entries;

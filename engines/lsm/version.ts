@@ -1,9 +1,9 @@
-// A version is the immutable list of the store's tables; a flush or a compaction makes a new one. A
-// reader holds a reference to its version, and thereby to the files.
+// A version is an immutable list of the store's tables; each flush or compaction creates a new
+// version. A reader holds a reference to its version, which keeps the files alive.
 //
 // Invariants:
-//  I1. Tables of level 0 are newest first; each is entirely newer than the next.
-//  I2. Tables of any other level ascend, and have no key in common.
+//  I1. The tables of level 0 are ordered newest first; each is entirely newer than the next.
+//  I2. The tables of any other level are in ascending key order, and do not overlap.
 //  I3. Every version in use holds one reference to each of its tables.
 
 import assert from "node:assert";
@@ -14,7 +14,7 @@ import { tableFormat } from "./table-file.ts";
 /** The maximum number of levels, level 0 included. */
 export const LEVELS_MAX = 7;
 
-/** The bytes of a value file, and how many of them the tables of a version point to. */
+/** The size of a value file, and how many of its bytes the tables of a version point to. */
 export interface ValueFileShare {
   readonly fileBytes: number;
   liveBytes: number;
@@ -34,7 +34,7 @@ export class TreeVersion {
   #valueFiles: ReadonlyMap<number, ValueFileShare> | undefined;
   #singleFrom: number | undefined;
 
-  /** `onObsolete` is called when no version in use, and no newer one, lists the table. */
+  /** `onObsolete` is called for a table once neither the current nor any held version lists it. */
   constructor(levels: Levels, onObsolete: (table: Table) => void) {
     this.levels = levels;
     this.#onObsolete = onObsolete;
@@ -42,8 +42,16 @@ export class TreeVersion {
       for (let i = 1; i < tables.length; i++) {
         const before = tables[i - 1]!.facts;
         const { facts } = tables[i]!;
-        if (level === 0) assert(before.maxSequence >= facts.maxSequence, "I1: newest first");
-        else assert(compareKeys(before.largest, facts.smallest) < 0, "I2: tables ascend");
+        if (level === 0)
+          assert(
+            before.maxSequence >= facts.maxSequence,
+            "I1: level 0 tables must be ordered newest first",
+          );
+        else
+          assert(
+            compareKeys(before.largest, facts.smallest) < 0,
+            "I2: the tables of a level must be sorted and must not overlap",
+          );
       }
     }
   }
@@ -72,7 +80,7 @@ export class TreeVersion {
   }
 
   release(): void {
-    assert(this.#references > 0, "I3: a version is released as often as it was held");
+    assert(this.#references > 0, "I3: a version must not be released more often than it was held");
     if (--this.#references > 0) return;
     for (const table of this.tables()) {
       table.references--;
@@ -85,8 +93,8 @@ export class TreeVersion {
   }
 
   /**
-   * The sequence from which on a scan sees all entries, and one of each key in each table; infinite
-   * if a table has several versions of a key.
+   * The lowest snapshot sequence number at which a scan sees every entry and exactly one version of
+   * each key per table. Infinite if any table has several versions of a key.
    */
   get singleFrom(): number {
     this.#singleFrom ??= this.tables().reduce((sequence, { facts }) => {
@@ -109,19 +117,19 @@ export class TreeVersion {
     return found;
   }
 
-  /** The format that a folder with these tables has at least. */
+  /** The minimum format version of a store that contains these tables. */
   get format(): number {
     return this.tables().reduce((most, { facts }) => Math.max(most, tableFormat(facts)), 1);
   }
 
-  /** Returns the table of a level from 1 on that covers the key, if any. */
+  /** Returns the table that covers the key in the given level (1 or deeper), if any. */
   tableOf(level: number, key: Uint8Array): Table | undefined {
     const tables = this.levels[level]!;
     const table = tables[placeOf(tables, key)];
     return table !== undefined && compareKeys(table.facts.smallest, key) <= 0 ? table : undefined;
   }
 
-  /** Returns the tables of a level from 1 on that overlap this range, inclusive. */
+  /** Returns the tables in the given level (1 or deeper) that overlap the inclusive key range. */
   overlapping(level: number, smallest: Uint8Array, largest: Uint8Array): Table[] {
     const tables = this.levels[level]!;
     const first = placeOf(tables, smallest);
@@ -135,7 +143,9 @@ export class TreeVersion {
   }
 }
 
-/** The place of the first table that does not end before the key, by binary search (I2). */
+/**
+ * Returns the index of the first table whose largest key is not below `key` (binary search, I2).
+ */
 export function placeOf(tables: readonly Table[], key: Uint8Array): number {
   let low = 0;
   let high = tables.length;

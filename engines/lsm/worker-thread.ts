@@ -1,7 +1,8 @@
-// The thread that runs jobs: one at a time, a flush before everything else.
+// The worker thread that runs background jobs, one at a time, with flushes taking priority.
 //
-// A job is a long run of synchronous steps, but returns to the event loop every `TURN_BYTES`, which
-// brings new requests. While work is spread, it rests there.
+// A job is a long series of synchronous steps. It yields to the event loop every `YIELD_BYTES` so
+// that new requests can arrive. While background work is throttled (`Pace.spread`), the thread also
+// sleeps at those points.
 
 import assert from "node:assert";
 import { parentPort, workerData } from "node:worker_threads";
@@ -14,16 +15,19 @@ import { releaseShared } from "./shared-memory.ts";
 import { partsBytes } from "./table-image.ts";
 
 const port = parentPort;
-assert(port !== null, "this file is the entry of a worker thread");
+assert(port !== null, "this module must be run as a worker thread");
 
-/** The bytes of keys and values per turn of the event loop, which also reports progress. */
+/** The key and value bytes processed between yields to the event loop and progress reports. */
 const TURN_BYTES = 256 * 1024;
 
-/** Spread work has a fifth of the time. On busy cores its steps last longer, and so its rests. */
+/**
+ * The ratio of sleep to work while throttled, so that jobs run for a fifth of the time. On busy
+ * cores the steps take longer, and so do the sleeps.
+ */
 const REST_PER_WORK = 4;
 const REST_MS_MAX = 200;
 
-/** Each sync of a job keeps a file open. By default libuv runs no more at once anyway. */
+/** Limits concurrent syncs, which each keep a file open. By default libuv runs only 4 anyway. */
 const SYNCS_MAX = 4;
 
 const pace = workerData as Int32Array<SharedArrayBuffer>;
@@ -39,7 +43,7 @@ class Syncs {
   readonly #running = new Set<Promise<void>>();
   #failure: unknown;
 
-  /** Resolves when the job may finish another file. */
+  /** Starts syncing the file, and resolves when the job may hand over another file. */
   async begin(file: File): Promise<void> {
     const fail = (error: unknown): void => {
       this.#failure ??= ioError(error, `cannot write ${file.path}`, file.path);
@@ -50,14 +54,14 @@ class Syncs {
     if (this.#running.size >= SYNCS_MAX) await Promise.race(this.#running);
   }
 
-  /** Resolves to the first error, if there was one. */
+  /** Waits for all syncs, and resolves to the first error, if any. */
   async end(): Promise<unknown> {
     await Promise.all(this.#running);
     return this.#failure;
   }
 }
 
-/** Returns at once at full pace, and when that begins. */
+/** Sleeps while throttled. Returns immediately at full pace, and wakes when full pace resumes. */
 function rest(workedNs: number): void {
   Atomics.wait(pace, 0, Pace.spread, Math.min(REST_MS_MAX, (REST_PER_WORK * workedNs) / 1e6));
 }
@@ -68,8 +72,9 @@ function takeFlush(): JobRequest | undefined {
 }
 
 /**
- * Runs the job; flushes that arrive meanwhile run in between. While the disk still works on its
- * files, the thread goes on with others. Resolves to the size of the shared memory that it made.
+ * Runs a job, interleaving any flushes that arrive in the meantime. The thread moves on to other
+ * jobs while this job's files are still being synced. Resolves to the size of the shared memory
+ * that the job allocated.
  */
 async function work({ number, job }: JobRequest): Promise<number> {
   try {

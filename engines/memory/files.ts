@@ -1,12 +1,12 @@
-// The files of a memory store: their names, their order in the manifest, and their numbers, which
-// identify them in the index.
+// Manages the files of a memory store: their names, their order in the manifest, and the numbers
+// that identify them in the index.
 //
 // Invariants:
-//  I1. The open log is the last of the list, and the only one that is written to.
-//  I2. The list changes only after the manifest was written.
+//  I1. The open log is the last file in the list, and the only file that is written to.
+//  I2. The list changes only after the manifest has been written.
 //  I3. A file keeps its number until nothing refers to it; then the number is reused.
-//  I4. A retired file is not in the manifest; only snapshots and changes that may be undone refer
-//      to it.
+//  I4. A retired file is not in the manifest; only snapshots and writes that may be rolled back
+//      refer to it.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -22,9 +22,11 @@ import { writeManifest } from "../storage/manifest.ts";
 export const OFFSET_UNIT_BYTES = 4;
 
 export interface StoreFile {
-  /** Identifies the file in the index while the store is open; a small number from 1. */
+  /**
+   * A small number, starting at 1, that identifies the file in the index while the store is open.
+   */
   readonly number: number;
-  /** In the file's name, its header, and the seed of every record's checksum. */
+  /** The persistent id, used in the file name, the header, and every record's checksum seed. */
   readonly id: number;
   readonly name: string;
   readonly file: File;
@@ -32,7 +34,7 @@ export interface StoreFile {
   sizeBytes: number;
 }
 
-/** A file that is written, synced and closed, but not yet in a manifest. */
+/** A snapshot file that has been written, synced and closed, but is not yet in the manifest. */
 export interface SnapshotFile {
   readonly id: number;
   readonly name: string;
@@ -53,7 +55,7 @@ export function isLogName(name: string): boolean {
   return name.endsWith(".log");
 }
 
-/** The id in the name of a log or a snapshot file, or 0 for other names. */
+/** Returns the id in the name of a log or a snapshot file, or 0 for other names. */
 export function storeFileId(name: string): number {
   return Number(PATTERN.exec(name)?.[1] ?? 0);
 }
@@ -69,7 +71,7 @@ export class FileList {
   /** The size of all logs except the open one. */
   #sealedLogBytes = 0;
 
-  /** `found` is in the order of the manifest. Call `open` before anything else. */
+  /** `found` lists the recovered files in manifest order. Call `begin` before any other method. */
   constructor(
     options: EngineOptions,
     table: FileTable,
@@ -101,7 +103,7 @@ export class FileList {
     return this.#files.reduce((sum, file) => sum + this.#sizeOf(file), 0);
   }
 
-  /** The files with their current sizes. */
+  /** Returns copies of the file entries with their current sizes. */
   view(): StoreFile[] {
     return this.#files.map((file) => ({ ...file, sizeBytes: this.#sizeOf(file) }));
   }
@@ -139,13 +141,13 @@ export class FileList {
       this.#list([...before, added]);
     } catch (cause) {
       this.#table.forget(added);
-      throw ioError(cause, `cannot list ${name}`, file.path);
+      throw ioError(cause, `cannot add ${name} to the manifest`, file.path);
     }
     this.#writer.switchTo(id, file, LOG_HEADER_BYTES);
     return before;
   }
 
-  /** Replaces files by snapshot files in the manifest; returns the numbers of the new files. */
+  /** Replaces files with snapshot files in the manifest; returns the numbers of the new files. */
   replace(replaced: readonly StoreFile[], files: readonly SnapshotFile[]): number[] {
     const { fileSystem, dir } = this.#options;
     const added: StoreFile[] = [];
@@ -173,7 +175,7 @@ export class FileList {
       name: file.name,
       sizeBytes: closed || i < last ? this.#sizeOf(file) : undefined,
     }));
-    assert(isLogName(files[last]!.name), "I1: the open log is the last");
+    assert(isLogName(files[last]!.name), "I1: the open log must be the last file");
     writeManifest(this.#options.fileSystem, this.#options.dir, entries);
     this.#files = files;
     this.#sealedLogBytes = 0;
@@ -191,14 +193,14 @@ export class FileList {
 const CUT_BYTES = 2 * 1024 * 1024;
 const PAUSE = new Uint8Array(1);
 
-// The files by number: the current ones, and retired ones.
+// Maps file numbers to files, both current and retired.
 
 export class FileTable {
   readonly #options: EngineOptions;
   readonly #files: (StoreFile | undefined)[] = [undefined];
   #retired: StoreFile[] = [];
   #removing: Promise<void> = Promise.resolve();
-  /** Called when a file gets its number, and without one when the number is free again. */
+  /** Called when a file is assigned a number, and with no file when the number is freed. */
   onNumber: (number: number, file?: StoreFile) => void = () => {};
 
   constructor(options: EngineOptions) {
@@ -221,16 +223,16 @@ export class FileTable {
 
   get(number: number): StoreFile {
     const file = this.#files[number];
-    assert(file !== undefined, "I3: what is led to is there");
+    assert(file !== undefined, "I3: a referenced file number must be in use");
     return file;
   }
 
-  /** Keeps files that are no longer current for the snapshots that still read them. */
+  /** Keeps replaced files open for the snapshots that still read them. */
   retire(files: readonly StoreFile[]): void {
     this.#retired.push(...files);
   }
 
-  /** Removes retired files, in steps or at the next open. No snapshot may be open. */
+  /** Removes retired files in the background, or else at the next open. No snapshot may be open. */
   dropRetired(): void {
     const files = this.#retired;
     if (files.length === 0) return;
@@ -260,7 +262,7 @@ export class FileTable {
     for (const stored of this.#files) stored?.file.closeSync();
   }
 
-  /** Truncates files in steps, as truncating a long one at once would block the thread. */
+  /** Removes files after truncating them in steps: freeing a large file at once would block. */
   async #remove(files: readonly StoreFile[]): Promise<void> {
     for (const { file } of files) {
       try {

@@ -1,14 +1,17 @@
-// Reads the hot values of a store in a thread that has not opened it, from the memory in which the
-// owner keeps them (hot-values.ts).
+// Reads a store's hot (in-memory) values from a thread other than the one that opened the store
+// (the owner), directly from the owner's shared memory (hot-values.ts).
 //
-// Steps of a read:
-//  1. Read the version of the key's table; while it is odd, the owner changes the table.
-//  2. Find the key, and copy its value. The owner may write there at the same time.
-//  3. Read the version again. If it is the same, nothing of this has changed meanwhile.
-// This is a sequence lock (storage/seqlock.ts). A value that is not found, or changes all the time,
-// is read as the index says.
+// A read uses a sequence lock (storage/seqlock.ts):
+//  1. Read the version of the key's hash table. An odd version means that the owner is modifying
+//     the table.
+//  2. Find the key and copy its value. The owner may be writing to it concurrently.
+//  3. Read the version again. If it is unchanged, the copy is consistent.
 //
-// Reads here do not count as uses of a value, so the owner evicts by its own reads and all writes.
+// If the value is not found, or keeps changing, the caller falls back to reading it through the
+// index.
+//
+// These reads do not mark a value as used, so eviction is based only on the owner's reads and on
+// all writes.
 
 import { hashKey } from "../storage/record.ts";
 import { isUnchanged } from "../storage/seqlock.ts";
@@ -24,7 +27,7 @@ export class HotReader {
   #shift = 31;
   #directory: (TableNews | undefined)[] = [undefined, undefined];
 
-  /** @param budgetBytes that of the owner, which decides the size of pages */
+  /** @param budgetBytes the owner's memory budget, which determines the page size */
   constructor(budgetBytes: number) {
     this.#records = new HotRecords(budgetBytes);
   }
@@ -40,7 +43,7 @@ export class HotReader {
     this.#directory.fill(news, news.first, news.first + news.cells);
   }
 
-  /** The value of the key, which the caller owns, if it is in memory. */
+  /** Returns a copy of the key's value if it is in memory. */
   read(key: Uint8Array): Uint8Array | undefined {
     const hash = hashKey(key, 0, key.length);
     const { slots, version } = this.#directory[hash >>> this.#shift]!;
@@ -57,7 +60,7 @@ export class HotReader {
     const records = this.#records;
     const mask = slots.length - 1;
     let at = (hash << 1) & mask;
-    // Slots that move meanwhile must not keep it here for ever.
+    // Bound the probe sequence, because concurrent slot moves could otherwise make it endless.
     for (let left = slots.length; left > 0; left -= 2, at = (at + 2) & mask) {
       const place = slots[at + 1]!;
       if (place === 0) return undefined;

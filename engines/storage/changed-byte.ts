@@ -1,23 +1,24 @@
-// Whether one changed byte explains why bytes do not have their checksum, XXH32 (record.ts), and
-// which one.
+// Determines whether a single corrupted byte explains an XXH32 checksum mismatch (record.ts), and
+// locates that byte.
 //
-// Each step of the hash can be undone when its input is known. So for each word there is exactly
-// one value that would make the checksum right, given all others. If one of these differs from the
-// word in a single byte, that byte was changed; for words that have nothing to do with the
-// checksum, the chance is 1 in 4 million for each.
+// Each step of the hash is invertible when its input is known. So for each 32-bit word, given all
+// the other words, exactly one value would produce the expected checksum. If that value differs
+// from the stored word in a single byte, that byte is taken to be the corrupted one. For data
+// unrelated to the checksum, the chance of such a match is 1 in 4 million per word.
 //
-// Steps, from the last word to the first, with the states of the words as they are, and those that
-// would lead to the checksum:
-//  1. Undo the mix at the end, the bytes that follow the last word, then the words that follow the
-//     last whole stripe of four.
-//  2. Each of the four lanes would have to make up for the whole difference; undo its words.
+// The search runs from the last word to the first. It compares the actual hash states with the
+// states that would lead to the expected checksum:
+//  1. Invert the final mix, then the bytes after the last word, then the words after the last
+//     complete stripe of four words.
+//  2. For each of the four lanes, assume that it accounts for the entire difference, and invert its
+//     words.
 
 import { PRIME_1, PRIME_2, PRIME_3, PRIME_4, PRIME_5 } from "./record.ts";
 
-/** The factor that undoes a multiplication by an odd number, modulo 2^32. */
+/** Returns the multiplicative inverse of an odd number, modulo 2^32. */
 function inverseOf(prime: number): number {
   let inverse = prime;
-  // Each round doubles the number of bits that are right, from 3 on.
+  // Newton's method: each round doubles the number of correct bits, starting from 3.
   for (let round = 0; round < 4; round++) {
     inverse = Math.imul(inverse, 2 - Math.imul(prime, inverse));
   }
@@ -30,12 +31,13 @@ const UNDO_3 = inverseOf(PRIME_3);
 const UNDO_4 = inverseOf(PRIME_4);
 const UNDO_5 = inverseOf(PRIME_5);
 
-/** By how much each lane is turned before their sum. */
+/** The left rotation, in bits, that is applied to each lane before the lanes are summed. */
 const LANE_TURNS = [1, 7, 12, 18] as const;
 
 /**
- * @param wanted the checksum of words[start .. start + count) before a byte of them, or of the
- *     checksum itself, was changed
+ * Returns whether one changed byte, in the data or in the checksum, explains the mismatch.
+ *
+ * @param expected the stored checksum of words[start .. start + count)
  */
 export function isOneByteOff(
   words: Uint32Array,
@@ -54,7 +56,7 @@ export interface OtherByte {
   readonly byte: number;
 }
 
-/** Yields every byte that would give the bytes their checksum, all others being right. */
+/** Yields every single-byte replacement that would give `bytes` the expected checksum. */
 export function* fittingBytes(
   bytes: Uint8Array,
   seed: number,
@@ -87,11 +89,11 @@ interface HashedWords {
   readonly start: number;
   readonly stripes: number;
   readonly lanes: readonly number[];
-  /** The state after the stripes, and after each word behind them. */
+  /** The hash state after the stripes, and after each word that follows them. */
   readonly states: readonly number[];
 }
 
-/** @param sizeBytes the length of what the checksum covers, with bytes behind the words */
+/** @param sizeBytes the length of the checksummed data, including any bytes after the last word */
 function hashWords(
   words: Uint32Array,
   start: number,
@@ -115,7 +117,7 @@ interface OtherWord {
   readonly word: number;
 }
 
-/** Words with one other byte that would lead to the state `wanted` after the last word. */
+/** Yields each word in which changing one byte would make the final hash state equal `expected`. */
 function* fittingWords(hashed: HashedWords, wanted: number): Generator<OtherWord> {
   const { words, start, stripes, lanes, states } = hashed;
   const tail = start + stripes * 4;
@@ -134,7 +136,7 @@ function* fittingWords(hashed: HashedWords, wanted: number): Generator<OtherWord
   }
 }
 
-/** Undoes the words of a lane, every fourth from `first` on. */
+/** Does the same for one lane, which consists of every fourth word starting at `first`. */
 function* fittingInLane(
   words: Uint32Array,
   first: number,
@@ -155,7 +157,7 @@ function* fittingInLane(
   }
 }
 
-/** The states of the four lanes after all whole stripes. */
+/** Returns the states of the four lanes after all complete stripes. */
 function lanesAfter(words: Uint32Array, start: number, stripes: number, seed: number): number[] {
   const lanes = [seed + PRIME_1 + PRIME_2, seed + PRIME_2, seed, seed - PRIME_1];
   for (let i = 0; i < stripes * 4; i++) {
@@ -181,7 +183,7 @@ function turnLeft(word: number, bits: number): number {
   return (word << bits) | (word >>> (32 - bits));
 }
 
-/** Whether exactly one byte of a difference has bits. */
+/** Returns whether exactly one byte of an XOR difference is non-zero. */
 function isOneByte(difference: number): boolean {
   let bytes = 0;
   for (let left = difference >>> 0; left > 0; left >>>= 8) if ((left & 0xff) > 0) bytes++;

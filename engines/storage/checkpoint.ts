@@ -1,5 +1,5 @@
-// Checkpoints: copies of a store in new folders, each of which opens as a store. A failed copy is
-// removed, so that it neither passes for a store nor blocks the next one.
+// A checkpoint is a copy of a store in a new folder, which can be opened as a store. A failed copy
+// is removed, so that it cannot be mistaken for a store and does not block the next attempt.
 
 import path from "node:path";
 import {
@@ -21,8 +21,8 @@ const DISK_FAILURES: ReadonlySet<EngineErrorCode> = new Set([
 const COPY_BYTES = 1024 * 1024;
 
 /**
- * Claims the folder, which must be absent or empty. `writeFiles` copies the files into it, and
- * returns the entries of the manifest. Throws EngineError; then the folder is empty.
+ * Writes a checkpoint to `dir`, which must be absent or empty. `writeFiles` copies the files into
+ * it, and returns the manifest entries. On failure, throws EngineError and leaves the folder empty.
  */
 export async function writeCheckpoint(
   fileSystem: FileSystem,
@@ -31,7 +31,7 @@ export async function writeCheckpoint(
   writeFiles: () => Promise<readonly ManifestEntry[]>,
 ): Promise<void> {
   if (fileSystem.listSync(dir).length > 0) {
-    const what = `${dir} is not empty; a checkpoint wants a new one`;
+    const what = `${dir} is not empty; a checkpoint requires a new or empty folder`;
     throw new EngineError("ENGINE_WRONG_FOLDER", what);
   }
   const lock = claim(fileSystem, dir, identity);
@@ -42,7 +42,7 @@ export async function writeCheckpoint(
     writeManifest(fileSystem, dir, entries);
     isWhole = true;
   } catch (error) {
-    throw ioError(error, `cannot make a checkpoint in ${dir}`, dir);
+    throw ioError(error, `cannot create a checkpoint in ${dir}`, dir);
   } finally {
     if (!isWhole) removeAll(fileSystem, dir);
     lock.release();
@@ -53,7 +53,7 @@ function claim(fileSystem: FileSystem, dir: string, identity: FolderIdentity): F
   try {
     return claimFolder(fileSystem, dir, identity, false);
   } catch (error) {
-    // After these errors the folder is not another's, and holds at most our mark.
+    // These errors imply that no other store owns the folder: it holds at most our marker file.
     if (DISK_FAILURES.has((error as EngineError).code)) removeAll(fileSystem, dir);
     throw error;
   }
@@ -68,13 +68,13 @@ function removeAll(fileSystem: FileSystem, dir: string): void {
   });
 }
 
-/** An open file of the store, and how much of it belongs to the copy. */
+/** An open file of the store. The checkpoint includes its first `sizeBytes` bytes. */
 export interface CheckpointSource extends ManifestEntry {
   readonly sizeBytes: number;
   readonly file: File;
 }
 
-/** Copies the files into the folder of a checkpoint, synced; returns their entries. */
+/** Copies the files into the checkpoint folder and syncs them. Returns their manifest entries. */
 export async function copyFiles(
   fileSystem: FileSystem,
   dir: string,
@@ -88,7 +88,7 @@ export async function copyFiles(
       for (let offset = 0; offset < entry.sizeBytes; ) {
         const wanted = Math.min(COPY_BYTES, entry.sizeBytes - offset);
         const length = await file.read(buffer, 0, wanted, offset);
-        if (length === 0) throw corruption(file.path, offset, "it is cut short");
+        if (length === 0) throw corruption(file.path, offset, "the file is truncated");
         target.writeSync(buffer, 0, length, offset);
         offset += length;
       }

@@ -1,4 +1,6 @@
-// Stores keys and their words in pages of typed arrays, without an object per key.
+// Stores index entries in pages of typed arrays, without an object per key. An entry is a key and
+// three integer words, `a`, `b` and `c`, whose meaning the engine defines (such as a value's
+// location).
 //
 // The id of an entry is its position, since it never moves and is never reused.
 //
@@ -9,26 +11,26 @@
 // words are next to the key because a lookup needs both: one cache miss instead of two.
 //
 // Invariants:
-//  I1. An id counts units of 4 bytes: 16 GiB of entries at most. Id 0 is never given out.
+//  I1. An id counts units of 4 bytes: 16 GiB of entries at most. Id 0 is never assigned.
 //  I2. An entry never spans two pages.
 //  I3. Word `a` is 0 to WORD_A_MAX; `b` and `c` are any 32 bits.
-//  I4. All pages but the first are of PAGE_UNITS. The first begins small and doubles, so that a
-//      store of few keys is opened quickly and takes little memory.
+//  I4. All pages but the first have PAGE_UNITS units. The first starts small and doubles, so that a
+//      store with few keys opens quickly and uses little memory.
 //  I5. In shared memory, the words of an entry change only while its version is odd (seqlock.ts).
-//      Entries have no space for a version, so many share one. Comparing the words themselves
-//      would not do: they can change and return to their old values between two loads.
+//      Entries have no space for a version, so many share one. Comparing the words themselves is
+//      not enough (ABA): they can change and return to their old values between two loads.
 
 import assert from "node:assert";
 import { compareRanges, type KeySource } from "./keys.ts";
 import { copyBytes, toShared } from "./record.ts";
 import { isUnchanged } from "./seqlock.ts";
 
-/** News for other threads, once the pages are shared. */
+/** Announces a page to the reader threads, once the arena is in shared memory. */
 export interface NewPage {
   readonly kind: "page";
   readonly number: number;
   readonly words: Uint32Array;
-  /** The same for all pages (I5). */
+  /** The seqlock versions, one array for all pages (I5). */
   readonly versions: Int32Array;
 }
 
@@ -37,7 +39,7 @@ type TellPage = (page: NewPage) => void;
 const PAGE_BITS = 18; // in units of 4 bytes: pages of 1 MiB
 const PAGE_UNITS = 1 << PAGE_BITS;
 const PAGE_MASK = PAGE_UNITS - 1;
-/** The first page has room for more than a hundred short keys: 4 KiB. */
+/** The first page starts at 4 KiB, enough for more than a hundred short keys. */
 const FIRST_PAGE_UNITS = 1 << 10;
 const PAGES_MAX = 2 ** (32 - PAGE_BITS);
 const WORD_A_BITS = 24;
@@ -45,12 +47,15 @@ const WORD_A_MAX = 2 ** WORD_A_BITS - 2;
 /** 4 KiB of versions: they stay in the CPU cache, and a write seldom disturbs other reads. */
 const VERSION_BITS = 10;
 const NO_VERSIONS = new Int32Array(0);
-/** Keys from this length on have their length in a separate word. */
+/** Keys of at least this length store their length in a separate word. */
 const LONG_KEY = 255;
-/** The words before the key, without the length of a long key. */
+/** The number of words before the key, not counting the length word of a long key. */
 const HEAD_UNITS = 3;
 
-/** Hashed, since the ids of keys of one length are multiples of one number. */
+/**
+ * Returns the slot of an entry's version. Ids are hashed because equal-length keys have evenly
+ * spaced ids, which would otherwise collide.
+ */
 function versionIndex(id: number): number {
   return Math.imul(id, 0x9e3779b1) >>> (32 - VERSION_BITS);
 }
@@ -58,7 +63,7 @@ function versionIndex(id: number): number {
 export class EntryArena implements KeySource {
   readonly #bytes: Uint8Array[] = [];
   readonly #words: Uint32Array[] = [];
-  /** Next free unit in the last page, and the units of that page. */
+  /** The next free unit in the last page, and the size of that page in units. */
   #nextUnit = 0;
   #lastUnits = 0;
   /** The first unused unit of each page but the last. */
@@ -80,6 +85,7 @@ export class EntryArena implements KeySource {
     }
   }
 
+  /** Publishes all existing pages, for a thread that has just attached. */
   describe(tell: TellPage): void {
     for (const number of this.#words.keys()) tell(this.#describePage(number));
   }
@@ -88,7 +94,7 @@ export class EntryArena implements KeySource {
     return { kind: "page", number, words: this.#words[number]!, versions: this.#versions };
   }
 
-  /** Reads a page of another thread. */
+  /** Maps a page that the writer thread has published. */
   follow({ number, words, versions }: NewPage): void {
     this.#versions = versions;
     this.#words[number] = words;
@@ -96,8 +102,8 @@ export class EntryArena implements KeySource {
   }
 
   /**
-   * Copies the words of an entry, which another thread may change, to `into`. Returns false if it
-   * is changing them.
+   * Copies the words of an entry to `into` while another thread may be writing. Returns false if a
+   * concurrent write may have torn the copy.
    */
   readShared(id: number, into: Uint32Array): boolean {
     const words = this.#words[id >>> PAGE_BITS]!;
@@ -111,7 +117,7 @@ export class EntryArena implements KeySource {
     return isUnchanged(this.#versions, stripe, before);
   }
 
-  /** The memory of the pages in bytes. */
+  /** The memory used by the pages, in bytes. */
   get memoryBytes(): number {
     return (Math.max(0, this.#bytes.length - 1) * PAGE_UNITS + this.#lastUnits) * 4;
   }
@@ -193,7 +199,10 @@ export class EntryArena implements KeySource {
     return this.keyPage(id).subarray(start, start + this.keyLength(id));
   }
 
-  /** Returns below 0, 0 or above 0 if the entry's key sorts before, at or after `key`. */
+  /**
+   * Returns a negative, zero or positive number if the entry's key is below, equal to or above
+   * `key`.
+   */
   compareKey(id: number, key: Uint8Array): number {
     return compareRanges(
       this.keyPage(id),
@@ -227,7 +236,7 @@ export class EntryArena implements KeySource {
     return word;
   }
 
-  /** Iterates over all ids in the order of `add`, including those added meanwhile. */
+  /** Iterates over all ids in the order of `add`, including ids added during the iteration. */
   *ids(): Generator<number> {
     for (let pageNumber = 0; pageNumber < this.#bytes.length; pageNumber++) {
       let unit = pageNumber === 0 ? 1 : 0;
@@ -239,7 +248,7 @@ export class EntryArena implements KeySource {
     }
   }
 
-  /** Returns all ids as an array; `count` is their number. */
+  /** Returns all ids as an array. `count` must be the number of entries. */
   allIds(count: number): Uint32Array {
     const ids = new Uint32Array(count);
     let filled = 0;
@@ -248,7 +257,7 @@ export class EntryArena implements KeySource {
     return ids;
   }
 
-  /** Room for an entry of so many units at `#nextUnit`. */
+  /** Grows the first page or adds a page, so that an entry of `units` units fits at `#nextUnit`. */
   #makeRoom(units: number): void {
     if (this.#bytes.length === 0) this.#nextUnit = 1;
     const mayGrow = this.#bytes.length <= 1 && this.#tell === undefined;

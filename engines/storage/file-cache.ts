@@ -1,26 +1,26 @@
-// Bounds the file descriptors of data files, as LevelDB's table cache does. A cached file stays
-// usable until it is closed, but may lose its descriptor to another one, and reopens it on demand.
-// All stores of a thread share one cache, since the limit is that of the process. Eviction is by
-// the second-chance algorithm (CLOCK), so a hit only sets a flag.
+// Limits the number of open data files, as LevelDB's table cache does. A cached file stays usable
+// until it is closed, but its descriptor may be evicted, and is then reopened on demand. All stores
+// of a thread share one cache, since the limit applies to the entire process. Eviction is by the
+// second-chance algorithm (CLOCK), so a hit only sets a flag.
 //
 // A cached file must keep its name until its last read: stores remove a file only when no snapshot,
 // cursor, checkpoint or job refers to it, and after they have notified attached threads.
 //
 // Invariants:
 //  I1. A file keeps its descriptor during an asynchronous call, and while appends are expected. The
-//      cache exceeds its capacity if it has no other files.
+//      cache exceeds its capacity if all its files are pinned in this way.
 //  I2. A file with unsynced writes is synced before it loses its descriptor: without one, the
 //      kernel may forget that a write has failed. If that sync fails, so does every later one.
 //  I3. Reopening never creates a file, and a closed file is never reopened.
-//  I4. Reopening gives the same file or fails. Another store has files with the same names and
-//      valid checksums, so nothing else would notice.
+//  I4. Reopening yields the same file or fails. A file from another store can have the same name
+//      and valid checksums, so no other check would detect the swap.
 
 import assert from "node:assert";
 import path from "node:path";
 import { EngineError, ignoreIoErrors } from "../errors.ts";
 import type { File, FileSystem } from "./filesystem.ts";
 
-/** The smallest capacity. The file system is asked for its own only when this one is reached. */
+/** The minimum capacity. The file system's limit is only queried once this many files are open. */
 const CAPACITY_MIN = 8;
 
 const caches = new WeakMap<FileSystem, FileCache>();
@@ -32,7 +32,10 @@ export function openCached(fileSystem: FileSystem, filePath: string, mode: "read
   return new CachedFile(cache, cache.open(filePath, mode), mode);
 }
 
-/** Hands a writable file without unsynced writes to the cache. Use only the result afterwards. */
+/**
+ * Moves a writable file with no unsynced writes into the cache. Afterwards, use only the returned
+ * file.
+ */
 export function addToCache(fileSystem: FileSystem, file: File): File {
   const cache = findCache(fileSystem);
   if (cache === undefined) return file;
@@ -50,7 +53,7 @@ function resolvePath(fileSystem: FileSystem, filePath: string): string {
   try {
     return fileSystem.realPathSync?.(filePath) ?? path.resolve(filePath);
   } catch {
-    // The file may have lost its name since it was opened. Its descriptor still works.
+    // The file may have been removed or renamed since it was opened. Its descriptor still works.
     return path.resolve(filePath);
   }
 }
@@ -84,7 +87,7 @@ class FileCache {
 
   #shrinkTo(size: number): void {
     const { files } = this;
-    // The loop also visits what it appends. The first round clears the flags, so two are enough.
+    // The loop also visits re-added files. The first pass clears all flags, so two passes suffice.
     let visitsLeft = 2 * files.size;
     for (const file of files) {
       if (files.size <= size || visitsLeft-- === 0) return;
@@ -101,14 +104,14 @@ class CachedFile implements File {
   wasUsed = true;
   readonly #cache: FileCache;
   readonly #mode: "read" | "write";
-  /** Still valid after the process has changed its working directory, or a link its target. */
+  /** Stays valid if the process changes its working directory or a symbolic link is retargeted. */
   readonly #realPath: string;
   readonly #identity: string | undefined;
   #file: File | undefined;
   #isClosed = false;
   #runningCalls = 0;
   #expectsAppends = false;
-  /** At first `unknown`: a killed process may have left unsynced writes. */
+  /** Initially `unknown`, because a killed process may have left unsynced writes. */
   #state: "unknown" | "dirty" | "synced" = "unknown";
   #syncFailure: unknown;
 
@@ -155,7 +158,7 @@ class CachedFile implements File {
   }
 
   expectAppends(areExpected: boolean, areSynced?: boolean): void {
-    // It may change the length of the file.
+    // This counts as a write, because it may change the length of the file.
     this.#useForWrite().expectAppends?.(areExpected, areSynced);
     this.#expectsAppends = areExpected;
   }
@@ -178,7 +181,7 @@ class CachedFile implements File {
     if (!this.#needsSync()) return;
     try {
       await this.#pinned((file) => {
-        // Before the sync, which does not cover writes that are made while it runs.
+        // Set before the sync starts, because the sync does not cover writes made while it runs.
         this.#state = "synced";
         return file.sync();
       });
@@ -198,7 +201,10 @@ class CachedFile implements File {
     else await file.close();
   }
 
-  /** A merge syncs many files at once, so those that eviction has synced must not be reopened. */
+  /**
+   * Skips files that were synced on eviction: a merge syncs many files and must not reopen them
+   * all.
+   */
   #needsSync(): boolean {
     if (this.#syncFailure !== undefined) throw this.#syncFailure;
     return this.#file !== undefined || this.#state !== "synced" || this.#isClosed;
@@ -230,7 +236,7 @@ class CachedFile implements File {
       throw Object.assign(new Error(`EBADF: ${this.path} is closed`), { code: "EBADF" });
     }
     const cache = this.#cache;
-    // I3: `write` would create a missing file, where `read` fails with ENOENT.
+    // I3: mode `write` would create a missing file, whereas `read` fails with ENOENT.
     const writes = this.#mode === "write" && cache.fileSystem.existsSync(this.#realPath);
     const file = cache.open(this.#realPath, writes ? "write" : "read");
     try {

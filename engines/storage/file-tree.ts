@@ -1,9 +1,9 @@
-// Lists the files of a folder and its subfolders, through a FileSystem that only lists names.
+// Lists the files in a folder tree, using a FileSystem, which can list names but has no `stat`.
 
 import path from "node:path";
 import type { FileSystem } from "./filesystem.ts";
 
-/** Files of the folder's lock, which hold no data. */
+/** Matches the folder's lock files, which hold no data. */
 const LOCK_NAMES = /^LOCK/;
 
 /** Returns the paths of all data files in `dir` and below, in order of name. */
@@ -18,7 +18,9 @@ export function dataFiles(fileSystem: FileSystem, dir: string): string[] {
   return found;
 }
 
-/** Listing a file throws on the real file system, and returns no names on others. */
+/**
+ * Listing a regular file throws on the real file system, and returns no names on simulated ones.
+ */
 function isFolder(fileSystem: FileSystem, file: string): boolean {
   try {
     return fileSystem.listSync(file).length > 0;
@@ -27,7 +29,7 @@ function isFolder(fileSystem: FileSystem, file: string): boolean {
   }
 }
 
-/** Writes a file, creates its folders, and replaces an existing file. */
+/** Writes a file, creating its parent folders and replacing any existing file. */
 export function putFile(fileSystem: FileSystem, file: string, content: Uint8Array): void {
   fileSystem.makeDirSync(path.dirname(file));
   fileSystem.removeSync(file);

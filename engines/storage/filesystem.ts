@@ -1,5 +1,5 @@
 // The interface between engines and the disk. Most calls are synchronous: a read from the page
-// cache takes half a microsecond, and a promise around it twenty (DESIGN, measured facts).
+// cache takes half a microsecond, whereas an asynchronous read was measured at twenty microseconds.
 //
 // Errors are those of the operating system (`code` is ENOSPC, EIO, ENOENT, ...); engines turn
 // them into EngineError with `ioError`.
@@ -12,39 +12,44 @@ export interface File {
    * Returns how many were read: fewer than `length` only at the end of the file.
    */
   readSync(buffer: Uint8Array, offset: number, length: number, position: number): number;
-  /** Reads in the same way on another thread, for long reads in the background. */
+  /** Like `readSync`, but runs on another thread. Intended for long background reads. */
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number>;
   /** Writes all bytes, or throws. After an error any prefix of them may be in the file. */
   writeSync(buffer: Uint8Array, offset: number, length: number, position: number): void;
   /**
-   * Tells whether many small writes at the end follow, which a file system may prepare for. Until
-   * the call that ends them there may be zeros behind the last of them; or until the next sync,
-   * unless `areSynced` says that one follows each write.
+   * Hints that many small appends follow (`true`) or have ended (`false`), so that the file system
+   * can preallocate space. The file may then have zero padding after the last append. The padding
+   * lasts until the hint is withdrawn or, unless `areSynced` declares that every append is synced,
+   * until the next sync.
    */
   expectAppends?(areExpected: boolean, areSynced?: boolean): void;
   /** Whether the last `writeSync` copied into a memory mapping instead of calling write(2). */
   readonly wasWriteMapped?: boolean;
   /** Makes data and size durable before it returns (fdatasync). */
   syncSync(): void;
-  /** Syncs in the same way on another thread. */
+  /** Like `syncSync`, but runs on another thread. */
   sync(): Promise<void>;
   /** Truncates the file, or extends it with zeros. */
   truncateSync(sizeBytes: number): void;
   sizeSync(): number;
-  /** Tells this file from all others that exist, whatever their names: its device and inode. */
+  /**
+   * Returns an id that is unique among existing files and survives renames: the device and inode.
+   */
   identitySync?(): string;
   closeSync(): void;
   /**
-   * Closes in the same way on another thread. The last close of a file without a name frees its
+   * Like `closeSync`, but runs on another thread. The last close of an unlinked file frees its
    * blocks (unlink(2)), which can take a tenth of a second.
    */
   close?(): Promise<void>;
 }
 
-/** How `open` treats the file: `read` must exist; `create` must not; `write` may. */
+/**
+ * For `read` the file must exist; for `create` it must not; `write` creates it if it is missing.
+ */
 export type OpenMode = "read" | "write" | "create";
 
-/** The empty file that `lockSync` makes in a folder, and locks. */
+/** The name of the empty file that `lockSync` creates in a folder, and locks. */
 export const LOCK_NAME = "LOCK";
 
 /** A lock on a folder, held until `release` or until the process dies. */
@@ -54,10 +59,13 @@ export interface FolderLock {
 
 export interface FileSystem {
   openSync(path: string, mode: OpenMode): File;
-  /** Names in the folder, sorted; empty when the folder is absent. */
+  /** Returns the sorted names in the folder, or an empty list if the folder does not exist. */
   listSync(dir: string): string[];
   existsSync(path: string): boolean;
-  /** The absolute path of an existing file, without symbolic links. Absent: there are no links. */
+  /**
+   * Returns the absolute path of an existing file, with symbolic links resolved. File systems
+   * without links omit this method.
+   */
   realPathSync?(path: string): string;
   /**
    * Creates the folder and its parents, if they are absent. Each new folder is durable only after
@@ -70,16 +78,18 @@ export interface FileSystem {
   removeSync(path: string): void;
   /** Makes creations, renames and removals in the folder durable, including those of subfolders. */
   syncDirSync(dir: string): void;
-  /** Reads a whole small file. */
+  /** Reads an entire file. Intended for small files. */
   readFileSync(path: string): Uint8Array;
   /**
-   * A number from 1 to 2^32 - 1 that the machine draws at each start. As long as it stays the same,
-   * every write is still there, synced or not. Absent or 0: unknown.
+   * Returns a number from 1 to 2^32 - 1 that is chosen at random at each boot. As long as it stays
+   * the same, no write has been lost, synced or not. If the method is omitted or returns 0, the
+   * boot id is unknown.
    */
   bootId?(): number;
   /**
-   * How many data files all stores of this thread may keep open together; 8 at least. Beyond that
-   * they close files, and reopen them on demand. Absent: there is no limit.
+   * Returns how many data files the stores of this thread may keep open in total (at least 8).
+   * Beyond that they close files and reopen them on demand. If the method is omitted, there is no
+   * limit.
    */
   cachedFilesMax?(): number;
   /** Throws EngineError ENGINE_LOCKED if any process holds the lock. */

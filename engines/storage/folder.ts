@@ -1,14 +1,14 @@
-// Each data folder belongs to one engine. It is marked by a small text file, and locked while in
-// use.
+// Each data folder belongs to one engine. A small marker file names the engine, and the folder is
+// locked while in use.
 //
 //   ringbench-engine hashlog 1
 //   checksum 1b9d4c02
 //
-// The checksum is XXH32 of the first line, since a flipped bit could name another engine. A mark
+// The checksum is XXH32 of the first line, since a flipped bit could name another engine. A marker
 // without a checksum, from an old release or written by hand, is accepted.
 //
-// Opening reads the mark first, so a folder of another engine, or with other content, is refused
-// unchanged.
+// Opening reads the marker first, so a folder that belongs to another engine, or holds unrelated
+// files, is rejected without being modified.
 
 import path from "node:path";
 import { corruption, EngineError, ioError } from "../errors.ts";
@@ -17,26 +17,26 @@ import { checksumBytes } from "./record.ts";
 
 export const MARK_NAME = "ENGINE";
 const MARK = /^(ringbench-engine (\S+) (\d+)\n)(?:checksum ([0-9a-f]{8})\n)?$/;
-/** Files that a lock or the system leaves behind; with only these a folder counts as empty. */
+/** Files left by the lock or the operating system. A folder with only these counts as empty. */
 const HARMLESS_NAMES = new Set([LOCK_NAME, `${LOCK_NAME}-journal`, "lost+found"]);
 
-/** A folder with one of these errors has no files of ours. */
+/** If syncing a folder fails with one of these codes, we cannot have created anything in it. */
 const FOREIGN_CODES = new Set(["EACCES", "EPERM", "EROFS"]);
 
 export interface FolderIdentity {
   readonly engine: string;
-  /** The version of the on-disk format of a new folder. */
+  /** The on-disk format version for a new folder, and the oldest version that can be opened. */
   readonly format: number;
-  /** The newest version that is read too. Default: `format`. Any other is refused. */
+  /** The newest format version that can be opened. Defaults to `format`. */
   readonly formatMax?: number;
 }
 
 /**
- * Locks the folder and checks that it belongs to this engine. A new folder is created and marked
- * durably.
+ * Locks the folder and checks that it belongs to this engine. A new folder and its marker file are
+ * created durably.
  *
- * Throws ENGINE_LOCKED, ENGINE_WRONG_FOLDER, or, if it is absent or empty and `errorIfMissing`,
- * ENGINE_NOT_FOUND.
+ * Throws ENGINE_LOCKED, ENGINE_WRONG_FOLDER, or, if the folder is absent or empty and
+ * `errorIfMissing` is set, ENGINE_NOT_FOUND.
  */
 export function claimFolder(
   fileSystem: FileSystem,
@@ -68,7 +68,8 @@ export function claimFolder(
  * Creates the folder and its parents durably.
  *
  * The process may die after any step, and the next call continues:
- *  1. Sync the parent of the deepest existing folder, which an interrupted call may have left.
+ *  1. Sync the parent of the deepest existing folder, because an interrupted call may have created
+ *     that folder without syncing its parent.
  *  2. Create the missing folders from the top, and sync the parent of each before the next.
  *
  * Throws the errors of the operating system.
@@ -92,8 +93,9 @@ export function makeFolder(fileSystem: FileSystem, dir: string): void {
 }
 
 /**
- * Whether an engine would begin a new store in this folder, which may be absent. The mark is not
- * required, since a user's engine need not write one. Throws the errors of the operating system.
+ * Returns whether an engine would create a new store in this folder, which may be absent. It does
+ * not rely on the marker file, since a user's engine need not write one. Throws the errors of the
+ * operating system.
  */
 export function isEmptyFolder(fileSystem: FileSystem, dir: string): boolean {
   return !fileSystem.listSync(dir).some(isContent);
@@ -103,7 +105,10 @@ function isContent(name: string): boolean {
   return !HARMLESS_NAMES.has(name) && !name.endsWith(".tmp");
 }
 
-/** Returns true if the folder is ours, false if absent or empty; throws if it is another's. */
+/**
+ * Returns true if the folder belongs to this engine, and false if it is absent or empty. Throws if
+ * it holds anything else.
+ */
 function checkMark(fileSystem: FileSystem, dir: string, identity: FolderIdentity): boolean {
   const markPath = path.join(dir, MARK_NAME);
   if (!fileSystem.existsSync(markPath)) {
@@ -111,12 +116,13 @@ function checkMark(fileSystem: FileSystem, dir: string, identity: FolderIdentity
     if (stranger === undefined) return false;
     throw new EngineError(
       "ENGINE_WRONG_FOLDER",
-      `${dir} is not a data folder of ringbench (it holds ${stranger}); choose an empty one`,
+      `${dir} is not a ringbench data folder (it contains ${stranger}); choose an empty folder`,
       { file: path.join(dir, stranger) },
     );
   }
   const found = readIdentity(fileSystem.readFileSync(markPath));
-  if (found === undefined) throw corruption(markPath, 0, "it does not say whose data this is");
+  if (found === undefined)
+    throw corruption(markPath, 0, "the marker file that identifies the engine is invalid");
   const { engine, format } = found;
   const { formatMax = identity.format } = identity;
   const isKnown = format >= identity.format && format <= formatMax;
@@ -127,13 +133,13 @@ function checkMark(fileSystem: FileSystem, dir: string, identity: FolderIdentity
       : `open it with engine ${engine}, or choose another folder`;
   throw new EngineError(
     "ENGINE_WRONG_FOLDER",
-    `${dir} holds data of engine ${engine} (format ${format}), ` +
-      `not of ${identity.engine} (format ${formatMax}); ${cure}`,
+    `${dir} holds data of engine ${engine} (format ${format}), not of ${identity.engine} ` +
+      `(format ${formatMax}); ${cure}`,
     { file: markPath, offset: 0 },
   );
 }
 
-/** Marks a folder of ours, durably, as one of this format, unless its format is newer. */
+/** Durably raises the format version in the marker file to `identity.format`, if it is older. */
 export function raiseFormat(fileSystem: FileSystem, dir: string, identity: FolderIdentity): void {
   const found = readIdentity(fileSystem.readFileSync(path.join(dir, MARK_NAME)));
   if (found === undefined || found.format < identity.format) writeMark(fileSystem, dir, identity);
@@ -145,7 +151,7 @@ function writeMark(fileSystem: FileSystem, dir: string, identity: FolderIdentity
   replaceFile(fileSystem, dir, MARK_NAME, new TextEncoder().encode(text));
 }
 
-/** Decodes a mark; undefined if it is damaged. */
+/** Decodes a marker file. Returns undefined if it is damaged. */
 export function readIdentity(mark: Uint8Array): FolderIdentity | undefined {
   const [, line = "", engine = "", format, checksum] =
     MARK.exec(new TextDecoder().decode(mark)) ?? [];
@@ -159,8 +165,8 @@ function checksumOf(line: string): string {
 
 /**
  * Reads a file written by `replaceFile`, and makes it durable: a process may have died between the
- * rename and the sync of the folder, so that a power loss would undo it. Undefined if there is
- * none. Throws the errors of the operating system.
+ * rename and the sync of the folder, in which case a power loss would undo the rename. Returns
+ * undefined if the file does not exist. Throws the errors of the operating system.
  */
 export function readReplaced(
   fileSystem: FileSystem,
@@ -202,7 +208,7 @@ export function replaceFile(
   try {
     fileSystem.syncDirSync(dir);
   } catch (cause) {
-    const what = `${target} was replaced, but its folder could not be synced; open it again`;
+    const what = `${target} was replaced, but its folder could not be synced; reopen the store`;
     throw new EngineError("ENGINE_READ_ONLY", what, { file: target, cause });
   }
 }

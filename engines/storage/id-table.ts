@@ -1,5 +1,6 @@
-// Small maps from ids to numbers in typed arrays, which are only discarded as a whole. `IdTable`
-// holds changes while a snapshot is open, `SequenceTable` the sequences that recovery has seen.
+// Small maps from ids to numbers in typed arrays, with no deletion of single entries. `IdTable`
+// tracks changes while a snapshot is open. `SequenceTable` tracks the sequence numbers seen during
+// recovery.
 //
 // Invariants:
 //  I1. Id 0 marks a free slot; it is never a key.
@@ -45,15 +46,15 @@ function start(id: number, mask: number): number {
   return ((Math.imul(id, 0x9e3779b1) >>> 8) << 1) & mask;
 }
 
-// The highest sequence of each id while a store is opened: of two records of a key the one with the
-// higher sequence wins, whatever the order of the files.
+// Tracks the highest sequence number of each id during recovery. If a key has two records, the
+// higher sequence number wins, regardless of the order of the files.
 
 export class SequenceTable {
   readonly #places = new IdTable();
   #sequences = new Float64Array(1024);
   #count = 0;
 
-  /** Records the sequence, and returns whether it is the highest of the id so far. */
+  /** Records the sequence number, and returns whether it is the highest so far for this id. */
   isNewest(id: number, sequence: number): boolean {
     const place = this.#places.get(id);
     if (place >= 0) {

@@ -2,7 +2,8 @@
 // the values.
 //
 // Invariants:
-//  I1. It sees the state of its snapshot, whatever is written, inserted or merged meanwhile.
+//  I1. The cursor sees the state of its snapshot, whatever is written, inserted or merged
+//      meanwhile.
 //  I2. If the order has changed since the last step, the cursor seeks again from the last key.
 
 import assert from "node:assert";
@@ -13,13 +14,13 @@ import type { IndexSnapshot, VersionedIndex } from "./versioned-index.ts";
 
 const CHUNK_BYTES = 64 * 1024;
 const CHUNK_RECORDS = 512;
-/** The number of records in the first batch; each further one has twice as many. */
+/** The number of records in the first batch. Each later batch is twice as large. */
 const FIRST_RECORDS = 32;
-/** The words that identify a record to read: id, a, b, c. */
+/** The number of 32-bit words that locate one record of a batch: id, a, b, c (entry-arena.ts). */
 const PICK_WORDS = 4;
 const NO_PICKS = new Uint32Array(0);
 
-/** Copies key and value of the id into the chunk; the words locate the value. */
+/** Copies an entry's key and value into the chunk. Its words `a`, `b` and `c` locate the value. */
 export type ReadRecord = (
   chunk: FlatChunk,
   id: number,
@@ -29,9 +30,11 @@ export type ReadRecord = (
   keysOnly: boolean,
 ) => void;
 
-/** Reads whole chunks of records, if that is cheaper than one by one. */
+/** Reads many records at once, for engines in which that is cheaper than reading them singly. */
 export interface BatchReader {
-  /** `picks` has four words per record: id, a, b, c. The result is valid until the next call. */
+  /**
+   * `locations` has four words per record: id, a, b, c. The result is valid until the next call.
+   */
   read(picks: Uint32Array, count: number): ScanChunk;
 }
 
@@ -39,7 +42,7 @@ export interface IndexCursorParts {
   readonly versions: VersionedIndex;
   readonly order: OrderedIndex;
   readonly snapshot: IndexSnapshot;
-  /** Whether the cursor took the snapshot itself, and closes it at the end. */
+  /** Whether the cursor owns the snapshot, and must close it when the scan ends. */
   readonly ownsSnapshot: boolean;
   readonly readRecord: ReadRecord;
   /** Reads the values of the scan; undefined to read them one by one. */
@@ -57,7 +60,7 @@ export class IndexCursor implements Cursor {
   readonly #upper: Uint8Array | undefined;
   readonly #upperInclusive: boolean;
   readonly #chunk = new FlatChunk();
-  /** Undefined if records are read one by one. It grows with the batches. */
+  /** The record locations of a batch; grows as needed. Undefined if records are read one by one. */
   #picks: Uint32Array | undefined;
   #batchRecords = FIRST_RECORDS;
   #remaining: number;
@@ -134,7 +137,7 @@ export class IndexCursor implements Cursor {
       this.#remaining--;
     }
     this.#batchRecords = Math.min(CHUNK_RECORDS, this.#batchRecords * 2);
-    // The picked records are read before the snapshot that keeps them is closed.
+    // Read the records before closing the snapshot, which keeps them from being reclaimed.
     const chunk = count > 0 ? reader.read(picks, count) : undefined;
     if (this.#remaining === 0) this.close();
     return chunk;

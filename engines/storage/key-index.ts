@@ -1,4 +1,5 @@
-// An index from keys to ids, with three words per key, and no object per key.
+// An index from keys to ids, with three integer words per key (entry-arena.ts), and no object per
+// key.
 //
 // Extendible hashing (Fagin et al., TODS 1979): the top bits of the hash choose one of many small
 // open-addressing tables. A table that is full grows by a third; one that has grown to
@@ -8,19 +9,20 @@
 //   directory: hash >>> (32 - depth) -> table      table: (hash, id) pairs, linear probing
 //   entries:   id -> (a, b, c, key)                EntryArena
 //
-// Where a probe starts is the low 16 bits of the hash scaled to the table's capacity (a multiply
-// and a shift), which therefore need not be a power of two.
+// A probe starts at the low 16 bits of the hash, scaled to the table's capacity (a multiply and a
+// shift), so the capacity need not be a power of two.
 //
 // Invariants:
-//  I1. An id names one key for ever; id 0 means that there is none.
+//  I1. An id always refers to the same key; id 0 means "not found".
 //  I2. A table always has free slots, so that a probe ends.
-//  I3. A table of local depth d stands in 2^(depth - d) neighbouring cells of the directory.
-//  I4. Between `reserve` and `settle` pairs stand in their tables in the order of insertion: each
-//      table is then put in order at once, while it is in the cache, and not key by key.
+//  I3. A table of local depth d occupies 2^(depth - d) adjacent cells of the directory.
+//  I4. During a bulk load, pairs are appended to their tables in insertion order. At the end each
+//      table is hashed in one pass, while it is in the CPU cache, rather than key by key.
 //
-// `share` moves tables and pages to shared memory. From then on every new one is told to other
-// threads, which follow with an index of their own (`follow`), and never write. They may find a
-// table that has grown since; it has all keys that it had, and the newer ones come with the news.
+// `share` moves tables and pages to shared memory. From then on, every new table or page is
+// published to the reader threads, which apply the changes to their own KeyIndex and never write. A
+// reader may still use a table that has since been replaced by a larger one. The old table keeps
+// all its keys, and newer keys become visible when the reader applies the pending changes.
 
 import assert from "node:assert";
 import { EntryArena, type NewPage } from "./entry-arena.ts";
@@ -35,15 +37,15 @@ const NO_SLOTS = new Uint32Array(0);
 /** Tables of this depth only grow, since the lower bits determine the start of a probe. */
 const DEPTH_MAX = 16;
 
-/** Few enough for their memory to stay in the cache of the processor. */
+/** The maximum number of keys to prefetch at once, small enough to stay in the CPU cache. */
 export const FETCHED_KEYS_MAX = 128;
 
-/** News about a shared index, in the order in which it must be followed. */
+/** A structural change to a shared index. Reader threads must apply the changes in order. */
 export type IndexChange =
   | { readonly kind: "reset" }
-  /** The directory has twice as many cells. */
+  /** The directory has doubled in size. */
   | { readonly kind: "double" }
-  /** Cells of the directory have another table. */
+  /** A range of directory cells points to a new table. */
   | {
       readonly kind: "table";
       readonly first: number;
@@ -57,7 +59,7 @@ export type TellChange = (change: IndexChange) => void;
 interface Table {
   /** (hash, id) pairs; id 0 marks a free slot. */
   slots: Uint32Array;
-  /** The number of pairs for which `slots` has room. */
+  /** The number of pairs that `slots` can hold. */
   capacity: number;
   readonly depth: number;
   count: number;
@@ -72,9 +74,9 @@ export class KeyIndex {
   #directory: Table[] = [newTable(1, 0), newTable(1, 0)];
   #size = 0;
   #isLoading = false;
-  /** Written by `fetch`, whose reads the compiler would drop if nothing came of them. */
+  /** Receives the results of prefetching, so that the compiler cannot eliminate the reads. */
   readonly #fetched = new Uint32Array(FETCHED_KEYS_MAX);
-  /** Tells other threads about changes, if the index is shared. */
+  /** Publishes changes to the reader threads. Undefined unless the index is shared. */
   #tell: TellChange | undefined;
 
   /** The number of keys ever inserted, even if they are absent now. */
@@ -82,7 +84,7 @@ export class KeyIndex {
     return this.#size;
   }
 
-  /** The memory of the tables in bytes, without `entries.memoryBytes`. */
+  /** The memory used by the tables in bytes, excluding `entries.memoryBytes`. */
   get memoryBytes(): number {
     let bytes = this.#directory.length * 8;
     let previous: Table | undefined;
@@ -93,7 +95,7 @@ export class KeyIndex {
     return bytes;
   }
 
-  /** Moves the index to shared memory, and tells all of it. Ids stay as they are. */
+  /** Moves the index to shared memory, and publishes its entire state. Ids do not change. */
   share(tell: TellChange): void {
     this.#tell = tell;
     this.entries.share(tell);
@@ -101,7 +103,7 @@ export class KeyIndex {
     this.describe(tell);
   }
 
-  /** Tells all of a shared index, for a thread that begins to follow it. */
+  /** Publishes the entire state of a shared index, for a thread that has just attached. */
   describe(tell: TellChange): void {
     tell({ kind: "reset" });
     this.entries.describe(tell);
@@ -114,7 +116,7 @@ export class KeyIndex {
     }
   }
 
-  /** Follows a change of an index that another thread writes. */
+  /** Applies a change that the writer thread has published. */
   follow(change: IndexChange): void {
     if (change.kind === "page") this.entries.follow(change);
     else if (change.kind === "double") this.#doubleDirectory();
@@ -129,21 +131,21 @@ export class KeyIndex {
     }
   }
 
-  /** Makes room for about `count` new keys; lookups find nothing before `settle`. */
+  /** Starts a bulk load of about `count` keys. Lookups do not work until `finishLoad` is called. */
   reserve(count: number): void {
     assert(this.#size === 0, "I4: keys are loaded into an empty index");
     this.#isLoading = true;
     while (count / 2 ** this.#depth > SPLIT_COUNT * 0.95 && this.#depth < DEPTH_MAX) this.#depth++;
     this.#shift = 32 - this.#depth;
     const tables = 2 ** this.#depth;
-    // Three standard deviations above the mean are enough room for each table.
+    // Size each table for three standard deviations above the mean key count.
     const each = Math.ceil(count / tables + 3 * Math.sqrt(count / tables));
     this.#directory = Array.from({ length: tables }, () => newTable(this.#depth, each / GROWTH));
   }
 
-  /** Adds a new key after `reserve`; returns its id. */
+  /** Adds a new key during a bulk load, and returns its id. */
   load(bytes: Uint8Array, start: number, length: number): number {
-    assert(this.#isLoading, "I4: keys are loaded between reserve and settle");
+    assert(this.#isLoading, "I4: keys are only loaded during a bulk load");
     const hash = hashKey(bytes, start, length);
     const table = this.#directory[hash >>> this.#shift]!;
     const id = this.entries.add(bytes, start, length);
@@ -160,7 +162,7 @@ export class KeyIndex {
     return id;
   }
 
-  /** Ends a load; from now on lookups find the keys. */
+  /** Ends a bulk load, which makes the keys visible to lookups. */
   settle(): void {
     this.#isLoading = false;
     for (const table of this.#directory) {
@@ -207,8 +209,8 @@ export class KeyIndex {
   }
 
   /**
-   * Reads the slots and entries of keys that are about to be written, by their hashes. They lie
-   * anywhere, and in a short loop the processor fetches several at once.
+   * Prefetches the slots and entries of keys that are about to be written, given their hashes. They
+   * are scattered in memory, and a tight loop lets the CPU overlap the cache misses.
    */
   fetch(hashes: Uint32Array, count: number): void {
     const ids = this.#fetched;
@@ -288,7 +290,10 @@ export class KeyIndex {
     this.#tellTable(table, hash);
   }
 
-  /** Moves a new table to shared memory, if this index is there. One of its keys has this hash. */
+  /**
+   * If the index is shared, moves a new table to shared memory and publishes it. `hash` is any hash
+   * that maps to the table.
+   */
   #tellTable(table: Table, hash: number): void {
     if (this.#tell === undefined) return;
     table.slots = toShared(table.slots);
@@ -325,7 +330,7 @@ export class KeyIndex {
     const span = 1 << (this.#depth - depth);
     const first = (hash >>> (32 - table.depth)) * 2 * span;
     for (let i = 0; i < span; i++) {
-      assert(this.#directory[first + i] === table, "I3: a table's cells are neighbours");
+      assert(this.#directory[first + i] === table, "I3: a table's directory cells are adjacent");
       this.#directory[first + i] = low;
       this.#directory[first + span + i] = high;
     }
@@ -335,7 +340,7 @@ export class KeyIndex {
   }
 }
 
-/** Makes a table with room for slightly more than `count` keys. */
+/** Creates a table with capacity for slightly more than `count` keys. */
 function newTable(depth: number, count: number): Table {
   const table = { slots: NO_SLOTS, capacity: 0, depth, count: 0, limit: 0 };
   resize(table, capacityFor(count));
@@ -346,14 +351,14 @@ function capacityFor(count: number): number {
   return Math.max(CAPACITY_MIN, Math.ceil((count * GROWTH) / LOAD_MAX));
 }
 
-/** Gives the table new slots, all free. */
+/** Replaces the table's slots with an empty array of the given capacity. */
 function resize(table: Table, capacity: number): void {
   table.capacity = capacity;
   table.limit = Math.floor(capacity * LOAD_MAX);
   table.slots = new Uint32Array(capacity * 2);
 }
 
-/** Stores the pair in the first free slot of its probe; the caller counts it. */
+/** Stores the pair in the first free slot of its probe sequence. The caller updates `count`. */
 function place({ slots, capacity }: Table, hash: number, id: number): void {
   let at = (((hash & 0xffff) * capacity) >>> 16) << 1;
   while (slots[at + 1] !== 0) {

@@ -1,19 +1,19 @@
 // Compares keys. Their order is bytewise and unsigned; a prefix sorts before a longer
 // key.
 
-/** Keys that are identified by numbers, wherever their bytes are. */
+/** A collection of keys that are addressed by numeric id, independent of how they are stored. */
 export interface KeySource {
   /** Returns bytes `from` to `from + 3` of the key as a big-endian number, padded with zeros. */
   keyWord(id: number, from: number): number;
   /** Returns a view of the key. */
   keyView(id: number): Uint8Array;
-  /** Returns below 0, 0 or above 0 if the key sorts before, at or after `key`. */
+  /** Returns a negative, zero or positive number if the key is below, equal to or above `key`. */
   compareKey(id: number, key: Uint8Array): number;
-  /** Compares two keys of the source, which may order equal keys further. */
+  /** Compares two keys by id. An implementation may break ties between equal keys. */
   compareEntries(left: number, right: number): number;
 }
 
-/** Returns below 0, 0 or above 0 if the left range sorts before, at or after the right one. */
+/** Returns a negative, zero or positive number if `left` sorts before, with or after `right`. */
 export function compareRanges(
   left: Uint8Array,
   leftStart: number,
@@ -30,12 +30,12 @@ export function compareRanges(
   return leftLength - rightLength;
 }
 
-/** Compares two whole keys in the same way. */
+/** Compares two complete keys in the same way. */
 export function compareKeys(left: Uint8Array, right: Uint8Array): number {
   return compareRanges(left, 0, left.length, right, 0, right.length);
 }
 
-/** Returns how many bytes two ranges begin with alike, up to `lengthMax`. */
+/** Returns the length of the common prefix of two ranges, up to `lengthMax`. */
 export function commonLength(
   left: Uint8Array,
   leftStart: number,
@@ -49,8 +49,9 @@ export function commonLength(
 }
 
 /**
- * Returns the first 30 bits of a range, padded with zeros: a range that sorts before another has no
- * larger number. V8 keeps such a number, and the difference of two, as an integer.
+ * Returns the first 30 bits of a range, padded with zeros. The result preserves order: if one range
+ * sorts before another, its number is less or equal. V8 stores such a number, and the difference of
+ * two, as a small integer.
  */
 export function orderedWord(bytes: Uint8Array, from: number, end: number): number {
   if (from + 4 <= end) {

@@ -1,32 +1,31 @@
-// The format of a log file, and its scan, which verifies every record and distinguishes a torn
-// tail, left by a crash, from damage.
+// The log file format, and the recovery scan. The scan verifies every record, and distinguishes a
+// torn tail left by a crash from corruption.
 //
 //   file   := header, record*                                        (record.ts)
 //   header := magic: u32 "RBLG", format: u32, fileId: u32, durability: u32, bootId: u32,
 //             checksum: u32
 //
-// The file id is in the name, in the header and in the seed of every record's checksum. The
-// durability level decides how a damaged end is judged, and so does the number of the machine's
-// start (FileSystem.bootId): while it is the same, no write can have been lost with the power.
+// The file id appears in the file name, in the header and in the seed of every record's checksum.
+// How an invalid tail is classified depends on the durability level and on the boot id
+// (FileSystem.bootId): if the boot id is unchanged, no write can have been lost to a power failure.
 //
 // Steps of `scanLog`:
-//  1. Records are verified in order. A batch is handed out only when all of it is there.
-//  2. At the first bytes that do not verify, in a file that is not the last of its log: damage.
-//  3. In the last file, what follows is searched for records, at every place where one could be:
-//     - none:                       the tail was being written at the crash: it is cut off.
-//     - a sync mark for a place behind the bad bytes proves that they were on the device once:
-//       damage.
-//     - a record, and the machine has not restarted since the file was begun: damage, since a
-//       process that dies leaves a prefix. After a restart, a loss of power may have left unsynced
-//       pages in any order:
-//     - written at `group`, `sync`: then it is a torn tail.
-//     - written at `memory`, `os`: damage, unless the hole is one that a loss of power leaves. It
-//       takes whole sectors, which then have anything: zeros, or blocks of removed files. A hole
-//       within a sector is none, and neither is a record with one changed byte.
-//  4. Bytes before `provenBytes` (the length at a clean close) were whole once: damage.
+//  1. Verify the records in order. A batch is passed to the visitor only if it is complete.
+//  2. Invalid bytes in any file but the last one of the log are corruption.
+//  3. In the last file, search every aligned offset after the invalid bytes for a valid record:
+//     - If there is none, the crash interrupted a write. The tail is torn, and is truncated.
+//     - A sync mark that covers the invalid bytes proves that they were once durable: corruption.
+//     - Any other record, if the machine has not rebooted since the file was created, means
+//       corruption, because a killed process always leaves a prefix of its writes.
+//     - After a reboot, a power failure may have persisted unsynced pages in any order. If the file
+//       was written at `group` or `sync`, the tail is torn. At `memory` or `os`, the gap is
+//       corruption unless it looks like a power failure, which loses entire sectors and leaves
+//       arbitrary content in them (zeros, or blocks of removed files). Neither a gap inside one
+//       sector nor a record with one changed byte qualifies.
+//  4. Invalid bytes before `provenBytes` (the length at a clean close) are always corruption.
 //
-// So a hole is never passed over, and nothing that was acknowledged is taken for a torn tail
-// unless it was the last group before the end.
+// So the scan never skips a gap, and never mistakes acknowledged data for a torn tail, unless that
+// data was the last commit group in the file.
 
 import path from "node:path";
 import { DURABILITIES, type Durability, type VerifyProblem, type VerifyReport } from "../engine.ts";
@@ -73,13 +72,13 @@ export function createLogFile(
     return file;
   } catch (cause) {
     file?.closeSync();
-    // No manifest lists the file: on a full disk each try would leave another one.
+    // No manifest lists the file yet, so on a full disk every retry would leave another orphan.
     ignoreIoErrors(() => fileSystem.removeSync(filePath));
     throw ioError(cause, `cannot create ${filePath}`, filePath);
   }
 }
 
-/** The number of the machine's start, or 0. */
+/** Returns the machine's boot id, or 0 if it is unknown. */
 export function bootOf(fileSystem: FileSystem): number {
   return fileSystem.bootId?.() ?? 0;
 }
@@ -100,22 +99,23 @@ export function writeLogHeader(
   file.writeSync(bytes, 0, LOG_HEADER_BYTES, 0);
 }
 
-/** Returns the durability of the file. Throws ENGINE_CORRUPTION, ENGINE_WRONG_FOLDER. */
+/** Returns the file's durability level. Throws ENGINE_CORRUPTION or ENGINE_WRONG_FOLDER. */
 export function readLogHeader(file: File, fileId: number): Durability {
   const { words, bytes } = newRecordBuffer(LOG_HEADER_BYTES);
   const length = file.readSync(bytes, 0, LOG_HEADER_BYTES, 0);
-  if (length < LOG_HEADER_BYTES) throw corruption(file.path, length, "the header is cut short");
+  if (length < LOG_HEADER_BYTES) throw corruption(file.path, length, "the header is truncated");
   const checksum = checksumWords(words, 0, CHECKED_WORDS, fileId);
   if (words[0] !== MAGIC || words[2] !== fileId || words[CHECKED_WORDS] !== checksum) {
-    throw corruption(file.path, 0, "the header does not verify");
+    throw corruption(file.path, 0, "the header fails verification");
   }
   if (words[1] !== FORMAT) throw unknownFormat(file.path, 4, words[1]!);
   const durability = DURABILITIES[words[3]!];
-  if (durability === undefined) throw corruption(file.path, 12, "it has no durability level");
+  if (durability === undefined)
+    throw corruption(file.path, 12, "the header has an unknown durability level");
   return durability;
 }
 
-/** `buffer` holds the record at `at`; `offset` and `length` are its place in the file. */
+/** `buffer` holds the record at `at`; `offset` and `length` locate the record in the file. */
 type RecordVisitor = (buffer: RecordBuffer, at: number, offset: number, length: number) => void;
 
 interface LogScanOptions {
@@ -127,36 +127,51 @@ interface LogScanOptions {
   readonly durability: Durability;
   /** Only the last file of a log may have a torn tail. */
   readonly isLast: boolean;
-  /** The number of the running machine's start; 0, the default, if it is unknown. */
+  /** The current boot id. Defaults to 0, which means unknown. */
   readonly bootId?: number;
-  /** The length that was once whole and synced, as known from elsewhere; 0 if unknown. */
+  /**
+   * The length that is known, for example from the manifest, to have been intact and synced; 0 if
+   * unknown.
+   */
   readonly provenBytes: number;
   /** The end of the log in a file that may be longer. Default: the size of the file. */
   readonly endOffset?: number;
 }
 
 interface LogScanResult {
-  /** The offset after the last whole record, where the file must be cut. */
+  /** The offset after the last complete record, at which the file must be truncated. */
   readonly end: number;
-  /** The length of the torn tail after `end`, without room that was made for more records. */
+  /** The length of the torn tail after `end`, excluding preallocated space. */
   readonly tornBytes: number;
   readonly records: number;
 }
 
-/** Throws ENGINE_CORRUPTION with file and offset for damage. */
+/**
+ * Calls `visit` for each valid record. On corruption, throws ENGINE_CORRUPTION with the file and
+ * offset.
+ */
 export function scanLog(options: LogScanOptions, visit: RecordVisitor): LogScanResult {
   const { file, fileId, isLast, provenBytes } = options;
   const window = new LogWindow(file, WINDOW_BYTES, options.endOffset);
   if (window.sizeBytes < provenBytes) {
-    throw corruption(file.path, window.sizeBytes, `${provenBytes} bytes were there once`);
+    throw corruption(
+      file.path,
+      window.sizeBytes,
+      `the file is truncated, expected at least ${provenBytes} bytes`,
+    );
   }
   let offset = options.from;
   let records = 0;
   while (offset < window.sizeBytes) {
     const end = unitEnd(window, fileId, offset);
     if (end === 0) {
-      if (!isLast) throw corruption(file.path, offset, "a record does not verify");
-      if (offset < provenBytes) throw corruption(file.path, offset, "this was whole at a close");
+      if (!isLast) throw corruption(file.path, offset, "a record fails verification");
+      if (offset < provenBytes)
+        throw corruption(
+          file.path,
+          offset,
+          "a record that was intact at the last clean close fails verification",
+        );
       assertTorn(window, options, offset);
       break;
     }
@@ -172,14 +187,13 @@ export function scanLog(options: LogScanOptions, visit: RecordVisitor): LogScanR
   return { end: offset, tornBytes, records };
 }
 
-/** Does step 3: throws unless a crash can have left the bytes from `offset` on. */
+/** Implements step 3: throws unless a crash can explain the bytes from `offset` on. */
 function assertTorn(window: LogWindow, options: LogScanOptions, offset: number): void {
   const { file, fileId, durability, bootId = 0 } = options;
   const isSameStart = bootId !== 0 && bootId === wordOf(window, BOOT_WORD);
   const ordered = isSameStart || durability === "memory" || durability === "os";
   let isPowerLost = false;
-  // An unfinished batch consists of whole records without an end: they are skipped, and prove
-  // nothing.
+  // Skip the valid records of an incomplete batch: they prove nothing about corruption.
   let from = offset;
   for (let length = recordLength(window, fileId, from); length > 0; ) {
     from += length;
@@ -193,13 +207,17 @@ function assertTorn(window: LogWindow, options: LogScanOptions, offset: number):
       throw corruption(
         file.path,
         from,
-        `it does not verify, yet it had been synced (mark at ${at})`,
+        `a record fails verification although it had been synced (sync mark at offset ${at})`,
       );
     }
     if (!ordered || isPowerLost) continue;
     isPowerLost = !isSameStart && isLostWithPower(window, fileId, from, at);
     if (!isPowerLost) {
-      throw corruption(file.path, from, `it does not verify, yet a record follows at ${at}`);
+      throw corruption(
+        file.path,
+        from,
+        `a record fails verification although a valid record follows at offset ${at}`,
+      );
     }
   }
 }
@@ -208,10 +226,10 @@ function wordOf(window: LogWindow, word: number): number {
   return window.buffer.words[(window.locate(0, LOG_HEADER_BYTES) >>> 2) + word]!;
 }
 
-/** Longer holes may look like one changed byte by chance. */
+/** A longer gap could match a single changed byte by chance, so that test is skipped. */
 const HOLE_BYTES_MAX = 64 * 1024;
 
-/** Returns whether the bytes up to `end`, where a record follows, never reached the disk. */
+/** Returns whether a power failure explains the gap from `start` to the valid record at `end`. */
 function isLostWithPower(window: LogWindow, fileId: number, start: number, end: number): boolean {
   const isEmpty = hasEmptySector(window, start, end);
   if (end - start > HOLE_BYTES_MAX) return isEmpty;
@@ -223,7 +241,7 @@ function isLostWithPower(window: LogWindow, fileId: number, start: number, end: 
   return !isOneByteOff(words, word + 1, count, placeSeed(fileId, start), words[word]!);
 }
 
-/** Returns whether a sector from `start` to `end`, or the rest of the first, has only zeros. */
+/** Returns whether the range contains an all-zero sector. A partial first sector counts too. */
 function hasEmptySector(window: LogWindow, start: number, end: number): boolean {
   for (let from = start; ; ) {
     const next = (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES;
@@ -234,7 +252,9 @@ function hasEmptySector(window: LogWindow, start: number, end: number): boolean 
   }
 }
 
-/** Returns the end of the batch, or single record, at `offset`; 0 if it is not whole. */
+/**
+ * Returns the end of the batch or single record at `offset`, or 0 if it is incomplete or invalid.
+ */
 function unitEnd(window: LogWindow, fileId: number, offset: number): number {
   for (let next = offset; ; ) {
     const length = recordLength(window, fileId, next);
@@ -268,17 +288,17 @@ const GROWTH_BYTES_MAX = 4 * WINDOW_BYTES;
 const SECTOR_BYTES = 512;
 
 /**
- * The buffer of the last scan, reused by the next: after reading hundreds of files, as many buffers
- * would wait for the garbage collector.
+ * The buffer of the previous scan, reused by the next one. Without reuse, scanning hundreds of
+ * files would leave hundreds of large buffers for the garbage collector.
  */
 let spare: RecordBuffer | undefined;
 
-/** Cuts off what is behind the last whole record. */
+/** Truncates the log at `end`, the end of its last complete record. */
 export function cutLog(file: File, end: number): void {
   if (file.sizeSync() > end) file.truncateSync(end);
 }
 
-/** A window over a file that moves as it is asked for ranges. */
+/** A sliding read buffer over a file, which moves to cover each requested range. */
 export class LogWindow {
   readonly #file: File;
   readonly sizeBytes: number;
@@ -298,8 +318,8 @@ export class LogWindow {
   }
 
   /**
-   * The end of the file without the zeros that a crash leaves where room was made for more records.
-   * A record that ends with zeros may reach beyond it.
+   * The end of the file's data, excluding the preallocated zeros that a crash leaves behind. A
+   * record that itself ends with zeros may extend beyond this offset.
    */
   get dataEnd(): number {
     for (let end = this.sizeBytes; end > 0; ) {
@@ -313,7 +333,7 @@ export class LogWindow {
     return 0;
   }
 
-  /** Keeps the buffer for the next scan; the window must not be used any more. */
+  /** Releases the buffer for reuse by the next scan. The window must not be used afterwards. */
   release(): void {
     const { length } = this.buffer.bytes;
     if (length <= WINDOW_BYTES && length > (spare?.bytes.length ?? 0)) spare = this.buffer;
@@ -321,8 +341,8 @@ export class LogWindow {
   }
 
   /**
-   * Returns the place of `offset` in the buffer, which then has `length` bytes from there on; -1 if
-   * the file is shorter.
+   * Loads `length` bytes at the file offset `offset`, and returns their index in the buffer.
+   * Returns -1 if the file is too short.
    */
   locate(offset: number, length: number): number {
     if (offset + length > this.sizeBytes) return -1;
@@ -343,7 +363,7 @@ interface LogFile {
   readonly sizeBytes: number;
 }
 
-/** Returns the first damage in each file; throws only for other failures. */
+/** Reports the first corruption in each file. Throws only for other failures. */
 export async function verifyLogFiles(
   files: readonly LogFile[],
   durability: Durability,
@@ -351,6 +371,7 @@ export async function verifyLogFiles(
   const problems: VerifyProblem[] = [];
   let recordsChecked = 0;
   let bytesChecked = 0;
+  /** An asynchronous one-byte read per file lets the event loop run between files. */
   const pause = new Uint8Array(1);
   for (const { file, id, sizeBytes } of files) {
     await file.read(pause, 0, 1, 0);

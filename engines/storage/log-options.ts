@@ -1,15 +1,18 @@
-// An engine gives these settings and callbacks to the writer of its log (log-writer.ts).
+// The settings and callbacks that an engine passes to its log writer (log-writer.ts).
 
 import type { Durability } from "../engine.ts";
 import type { RecordBuffer } from "./record.ts";
 
-/** How records in memory are treated; by default they are only written. */
+/**
+ * Optional uses of the records in the log's buffer. By default they are only written to the file.
+ */
 export interface LogTailOptions {
-  /** Records that are not written yet may be changed by `update`. Default false. */
+  /** Allows `update` to change records that have not been written yet. Defaults to false. */
   readonly updatesInPlace?: boolean;
   /**
-   * Called when the first `used` bytes of the buffer are written, at `start` of the file. The log
-   * continues in the returned buffer: this one, the default, or another of at least `bufferBytes`.
+   * Called before the log leaves a buffer whose first `used` bytes have been written at file offset
+   * `start`. The log continues in the returned buffer, which is either the same one (the default)
+   * or another of at least `bufferBytes`.
    */
   readonly onBufferFull?: (
     fileId: number,
@@ -20,25 +23,27 @@ export interface LogTailOptions {
 }
 
 export interface LogBufferOptions extends LogTailOptions {
-  /** The size of the buffer, and of the tail that is read from memory; a multiple of 4. */
+  /** The buffer size, and so the size of the log tail that is read from memory. A multiple of 4. */
   readonly bufferBytes: number;
 }
 
 export interface LogWriterOptions extends LogBufferOptions {
   readonly durability: Durability;
   readonly writeGrouping: "one" | "tick";
-  /** EngineOptions.scratch. */
+  /** Whether the store is disposable; see EngineOptions.scratch. */
   readonly scratch?: boolean | undefined;
   /** Called to undo the index changes of all records since the last successful commit. */
   readonly onRollback: () => void;
-  /** Called when the records so far can no longer be rolled back. */
+  /** Called when the records appended so far can no longer be rolled back. */
   readonly onCommit: () => void;
 }
 
-/** The writers in other threads, which share the groups of this one. */
+/** The writers in other threads, which share this writer's commit groups. */
 export interface OtherWriters {
-  /** Appends what they have sent. */
+  /** Appends the writes that the other threads have submitted. */
   collect(): void;
-  /** Resolves when they have had time to join a group, so that all share one sync. */
+  /**
+   * Resolves when the other threads have had time to join the group, so that all share one sync.
+   */
   gather(): Promise<void>;
 }

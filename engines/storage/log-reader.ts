@@ -1,11 +1,11 @@
-// Reads a store of the log engines in a thread that has not opened it. The index is in memory that
-// the threads share (key-index.ts). Values come from the log's tail, as far as it is in such memory
-// too, and else from files that this thread opens itself.
+// Reads a log-based store from a thread other than the owner (the thread that opened the store).
+// The index is in shared memory (key-index.ts). Values come from the log's tail if that is in
+// shared memory too, and otherwise from files that this thread opens itself.
 //
-// The owner may change the words of a key while they are read, and may move its record. So words
-// are read under a sequence lock, and a record is looked up again if it is not written yet, does
-// not verify, or is not the one that the words describe.
-// The owner removes a file only after its news of that, so a read that misses the file is repeated.
+// The owner may change a key's index entry during a read, and may move its record. So the entry is
+// read under a seqlock, and the lookup is retried if the record is not written yet, fails
+// verification, or does not match the entry. The owner publishes the removal of a file before it
+// removes the file, so a read that finds a file missing is retried too.
 
 import path from "node:path";
 import type { Engine, EngineHandle } from "../engine.ts";
@@ -28,7 +28,9 @@ import {
 } from "./record.ts";
 import { type TailNews, TailParts } from "./tail-parts.ts";
 
-/** The file that word `a` of an index entry stands for, or that it stands for none any more. */
+/**
+ * Assigns a file to a slot (word `a` of an index entry), or clears the slot if `file` is omitted.
+ */
 export interface FileNews {
   readonly kind: "file";
   readonly slot: number;
@@ -49,7 +51,7 @@ export class LogReader extends FollowingReader<LogNews> {
   readonly #files: (OpenFile | undefined)[] = [];
   readonly #tails = new TailParts();
   readonly #pool = new ReadPool();
-  /** Words of the entry that is being read. */
+  /** The words `a`, `b` and `c` of the entry that is being read (entry-arena.ts). */
   readonly #words = new Uint32Array(3);
 
   constructor(name: string, handle: EngineHandle, owner: OwnerLink, offsetUnitBytes: number) {
@@ -74,7 +76,7 @@ export class LogReader extends FollowingReader<LogNews> {
       const file = openCached(nodeFileSystem, path.join(this.#dir, name), "read");
       this.#files[news.slot] = { id, file };
     } catch {
-      // It was removed since, and later news says so.
+      // The file has been removed in the meantime; a later update will clear its slot.
     }
   }
 
@@ -127,7 +129,7 @@ export class LogReader extends FollowingReader<LogNews> {
 /**
  * Attaches to an open store of the engine with this name.
  *
- * @param offsetUnitBytes what word `b` of an index entry counts
+ * @param offsetUnitBytes the unit of the file offsets in word `b` of the index entries
  */
 export function attachToLog(
   name: string,

@@ -1,32 +1,34 @@
 // The write path of a log: records go into a buffer, the buffer into a file, and the file to the
-// device. The durability level says how much of this precedes the acknowledgement.
+// device. The durability level determines how much of this precedes the acknowledgement.
 //
 //   append:  encode the record at the end of the buffer          -> visible (the engine indexes it)
 //   commit:  memory  nothing
-//            os      to the kernel, at once or once for the tick -> survives kill -9
+//            os      to the kernel, per write or once per tick   -> survives kill -9
 //            group   the same, then one fdatasync for all        -> survives power loss
 //            sync    write(2) and fdatasync, each                -> survives power loss
 //
-// LogWriter decides when to write and when to sync, LogBuffer holds the records that are not
-// written yet, and CommitGroups the writers that wait.
+// LogWriter decides when to write and when to sync, LogBuffer holds the unwritten records, and
+// CommitGroups tracks the waiting writers.
 //
-// At `os` a write(2) would be most of the time of a put of one client. Where it can, a real file
-// takes small writes through a mapping instead (mapped-tail.ts).
+// At `os` with a single client, write(2) would dominate the latency of a put. So where possible,
+// small writes to a real file go through a memory mapping instead (mapped-tail.ts).
 //
-// A group has the records appended since the last successful write; its writers share one promise.
-// If its write fails, the file is cut back to the start of the group, the engine undoes its index
-// changes, and every writer gets the error. So garbage never precedes an acknowledged record, and
-// writing continues when there is room again. A failed sync is final.
+// A group consists of the records appended since the last successful write; its writers share one
+// promise. If its write fails, the file is truncated to the start of the group, the engine undoes
+// its index changes, and every writer gets the error. So garbage never precedes an acknowledged
+// record, and writing continues once there is free space again. A failed sync is permanent.
 //
 // Invariants:
-//  I1. After a failed sync, or a failed cut after a failed write, there are no more writes.
-//  I2. A sync acknowledges records only after the previous one has ended. This keeps their order,
-//      and misses no error: the system may report it to only one of two concurrent syncs.
-//  I3. Records are whole, back to back, and each starts at a multiple of 4.
-//  I4. Written records are never cut or changed.
-//  I5. With `updatesInPlace`, records get their checksums when they are written. From the first one
-//      that was updated, all records of that write are one unit: a crash leaves a later value in an
-//      earlier place only together with all writes between the two, so what survives is a prefix.
+//  I1. After a failed sync, or a failed truncation after a failed write, there are no more writes.
+//  I2. A sync acknowledges records only after the previous sync has finished. This preserves their
+//      order and loses no error: the kernel may report an error to only one of two concurrent
+//      syncs.
+//  I3. Records are complete and contiguous, and each starts at a multiple of 4.
+//  I4. Written records are never truncated or changed.
+//  I5. With `updatesInPlace`, records get their checksums when they are written. The first updated
+//      record and all later records of that write form one atomic batch. So a newer value at an
+//      older offset survives a crash only together with all writes in between, and the surviving
+//      writes are still a prefix.
 
 import assert from "node:assert";
 import type { WriteBatch } from "../batch.ts";
@@ -55,20 +57,23 @@ export class LogWriter {
   #file: File | undefined;
   /** The file offset at which the unwritten group began. */
   #groupStart = 0;
-  /** The end of the last sync, until a mark in the file records it; then 0. */
+  /**
+   * The end offset covered by the last sync. Reset to 0 once a sync mark has been appended for it.
+   */
   #markOffset = 0;
   readonly #groups = new CommitGroups();
   #unsynced: File[] = [];
   #syncing: Promise<void> | undefined;
   #failure: EngineError | undefined;
   #hasSyncFailed = false;
+  /** The writers in other threads. Set once the store is shared. */
   others: OtherWriters | undefined;
   #isGathering = false;
   /** The number of writes, their bytes, and the number of fdatasync calls. */
   writeCount = 0;
   bytesWritten = 0;
   syncCount = 0;
-  /** The number of writes that went through a mapping. */
+  /** The number of writes that went through a memory mapping. */
   mappedWriteCount = 0;
 
   constructor(options: LogWriterOptions) {
@@ -85,7 +90,7 @@ export class LogWriter {
     return this.#buffer.endOffset;
   }
 
-  /** The first error that ended writing, if any. */
+  /** The error that permanently stopped writes, if any. */
   get failure(): EngineError | undefined {
     return this.#failure;
   }
@@ -109,13 +114,15 @@ export class LogWriter {
     return this.#buffer.start;
   }
 
-  /** Forgets a sealed file, which may be closed once the promise, if any, settles. */
+  /** Stops tracking a sealed file. It may be closed once the returned promise, if any, settles. */
   forget(file: File): Promise<void> | undefined {
     this.#unsynced = this.#unsynced.filter((unsynced) => unsynced !== file);
     return this.#syncing;
   }
 
-  /** Ends all writes, since the engine can no longer guarantee the state of its files. */
+  /**
+   * Permanently stops writes, because the engine can no longer guarantee the state of its files.
+   */
   stop(error: EngineError): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
@@ -126,9 +133,10 @@ export class LogWriter {
   }
 
   /**
-   * Writes and syncs a full file, so that only the last file of a log can have a torn tail, and
-   * flushed records precede it. In a scratch store below `group` the next `flush` syncs it instead.
-   * Returns whether it is synced. Throws if that fails.
+   * Writes out and syncs a full file, so that only the last file of a log can have a torn tail, and
+   * all flushed records precede that tail. For a scratch (disposable) store at `memory` or `os`,
+   * the sync is deferred to the next `flush`. Returns whether the file was synced. Throws on
+   * failure.
    */
   seal(): boolean {
     if (this.#failure !== undefined) throw readOnlyError(this.#failure);
@@ -142,8 +150,9 @@ export class LogWriter {
   }
 
   /**
-   * Continues in another file from `offset`, its end. The previous file was sealed. An `image`,
-   * with the file's bytes so far, becomes the buffer, which holds the whole file while it has room.
+   * Continues the log at `offset`, the end of another file. The previous file must be sealed. If
+   * given, `image` holds the file's content so far. It becomes the buffer, so that the entire file
+   * stays in memory for as long as it fits.
    */
   switchTo(fileId: number, file: File, offset: number, image?: RecordBuffer): void {
     this.#buffer.enter(fileId, offset, image);
@@ -157,16 +166,18 @@ export class LogWriter {
   #expectAppends(areExpected: boolean): void {
     const file = this.#file;
     const { durability } = this.#options;
-    // At `memory` a log is written seldom.
+    // At `memory`, writes to the file are too rare to benefit from preallocation.
     if (durability === "memory" || file === undefined) return;
     try {
       file.expectAppends?.(areExpected, durability !== "os");
     } catch (cause) {
-      throw ioError(cause, `cannot cut ${file.path} to its length`, file.path);
+      throw ioError(cause, `cannot truncate the preallocated space of ${file.path}`, file.path);
     }
   }
 
-  /** Makes the next `length` bytes of records, a batch, one write that is undone as a whole. */
+  /**
+   * Reserves buffer space for a batch of `length` bytes, so that it is written or undone as a unit.
+   */
   reserve(length: number): void {
     const needed = LogBuffer.roomFor(length);
     if (this.#buffer.hasRoom(needed)) return;
@@ -186,7 +197,7 @@ export class LogWriter {
     return this.#buffer.append(kind, flags, sequence, key, value);
   }
 
-  /** The same for operation `i` of a batch. */
+  /** Like `append`, for operation `i` of a batch. */
   appendPacked(batch: WriteBatch, i: number, sequence: number): number {
     this.#makeRoom(recordBytes(batch.keyLength(i), batch.valueLength(i)));
     return this.#buffer.appendPacked(batch, i, sequence);
@@ -200,14 +211,16 @@ export class LogWriter {
     this.#markOffset = 0;
   }
 
-  /** Updates a record in place like LogBuffer; also returns false after writing has ended. */
+  /**
+   * Updates a record in place; see LogBuffer.update. Also returns false once writes have stopped.
+   */
   update(offset: number, sequence: number, value: Uint8Array): boolean {
     return this.#failure === undefined && this.#buffer.update(offset, sequence, value);
   }
 
   /** Makes all appended records as durable as the level requires. */
   commit(): MaybePromise<void> {
-    // A write without a record, such as the delete of an absent key, has not been refused yet.
+    // A write that appends no record, such as deleting an absent key, has not been checked yet.
     if (this.#failure !== undefined) throw readOnlyError(this.#failure);
     switch (this.#options.durability) {
       case "memory":
@@ -239,7 +252,9 @@ export class LogWriter {
     }
   }
 
-  /** The last flush. The file has its exact length afterwards, as a manifest will say. */
+  /**
+   * Performs the final flush, and trims the file to the exact length that the manifest will record.
+   */
   async end(): Promise<void> {
     if (this.#failure !== undefined) throw readOnlyError(this.#failure);
     this.#closeGroup();
@@ -272,12 +287,12 @@ export class LogWriter {
   };
 
   readonly #endGroup = (): void => {
-    // Writers gather while a sync runs; its end writes them all at once.
+    // While a sync runs, writes accumulate. They are written together when it finishes.
     if (this.#syncing !== undefined || this.#failure !== undefined || this.#groups.isEmpty) return;
     try {
       this.#closeGroup();
     } catch {
-      return; // The group has its error already.
+      return; // The group has already been rejected with this error.
     }
     if (this.#options.durability === "group") this.#startSync();
     else this.#groups.settle();
@@ -294,8 +309,8 @@ export class LogWriter {
     const length = buffer.used - buffer.written;
     if (length === 0) return;
     const file = this.#file;
-    assert(file !== undefined, "a log writes only after switchTo");
-    assert(this.#failure === undefined, "I1: nothing is written after a final failure");
+    assert(file !== undefined, "switchTo must be called before the log is written");
+    assert(this.#failure === undefined, "I1: nothing is written after a permanent failure");
     buffer.seal();
     try {
       file.writeSync(buffer.records.bytes, buffer.written, length, buffer.start + buffer.written);
@@ -310,7 +325,9 @@ export class LogWriter {
     this.#options.onCommit();
   }
 
-  /** Returns to the start of the group of a failed write, in the file, buffer and engine. */
+  /**
+   * Rolls the file, the buffer and the engine back to the start of the group whose write failed.
+   */
   #undoWrite(file: File, error: EngineError): EngineError {
     try {
       file.truncateSync(this.#buffer.start + this.#buffer.written);
@@ -370,7 +387,7 @@ export class LogWriter {
     else this.#endOfTick();
   }
 
-  /** Ends all writes, since the state of the device after a failed sync is unknown (I1). */
+  /** Stops all writes, because the state of the device is unknown after a failed sync (I1). */
   #failSync(error: EngineError): EngineError {
     this.#failure = error;
     this.#hasSyncFailed = true;
@@ -379,7 +396,8 @@ export class LogWriter {
   }
 }
 
-// The end of a log in memory: unwritten records, after written ones that are still read from here.
+// The in-memory tail of a log: written records that are still read from memory, followed by the
+// unwritten records.
 
 class LogBuffer {
   readonly #options: LogBufferOptions;
@@ -408,9 +426,12 @@ class LogBuffer {
     return this.used + length <= this.records.bytes.length;
   }
 
-  /** Continues with another file from `offset`; an `image` holds its bytes so far. */
+  /** Switches to another file at `offset`. If given, `image` holds that file's content so far. */
   enter(fileId: number, offset: number, image: RecordBuffer | undefined): void {
-    assert(this.written === this.used, "I4: a file is left only when all of it is written");
+    assert(
+      this.written === this.used,
+      "I4: the buffer is fully written before the log switches files",
+    );
     this.#handOver();
     this.fileId = fileId;
     this.records = image ?? this.records;
@@ -419,9 +440,11 @@ class LogBuffer {
     this.written = this.used;
   }
 
-  /** Restarts at the beginning of a buffer with room for so many bytes; all records are written. */
+  /**
+   * Starts over with an empty buffer of at least `neededBytes`. All records must have been written.
+   */
   turn(neededBytes: number): void {
-    assert(this.written === this.used, "I4: what is left behind is written");
+    assert(this.written === this.used, "I4: the buffer is fully written before it is reused");
     const { bufferBytes } = this.#options;
     this.#handOver();
     this.start += this.used;
@@ -432,7 +455,7 @@ class LogBuffer {
     if (neededBytes > size || size > bufferBytes) this.records = newRecordBuffer(wanted);
   }
 
-  /** Appends a record, for which there must be room; returns its offset in the file. */
+  /** Appends a record, which must fit in the buffer, and returns its file offset. */
   append(
     kind: RecordKind,
     flags: number,
@@ -449,7 +472,7 @@ class LogBuffer {
     return offset;
   }
 
-  /** The same for operation `i` of a batch. */
+  /** Like `append`, for operation `i` of a batch. */
   appendPacked(batch: WriteBatch, i: number, sequence: number): number {
     const offset = this.endOffset;
     const at = this.used;
@@ -474,12 +497,12 @@ class LogBuffer {
   }
 
   /**
-   * Replaces the value of the record at `offset` by one of the same length, and its sequence.
-   * Returns false, and changes nothing, if it is written already.
+   * Replaces the value and sequence number of the record at `offset`. The new value must have the
+   * same length. Returns false, and changes nothing, if the record has already been written.
    */
   update(offset: number, sequence: number, value: Uint8Array): boolean {
     if (offset < this.start + this.written) return false;
-    assert(this.#updates, "I5: records that may be updated are not sealed yet");
+    assert(this.#updates, "I5: updating a record requires updatesInPlace, which defers checksums");
     const at = offset - this.start;
     replaceUnsealed(this.records, at, sequence, value);
     if (at < this.#updatedFrom) this.#updatedFrom = at;
@@ -493,7 +516,7 @@ class LogBuffer {
     sealRecords(records, written, used, this.#updatedFrom, fileId, start);
   }
 
-  /** Notes that all of the buffer was written. */
+  /** Marks the entire buffer as written. */
   noteWritten(): void {
     this.written = this.used;
     this.#updatedFrom = Number.POSITIVE_INFINITY;
@@ -502,11 +525,13 @@ class LogBuffer {
   /** Drops the records from this file offset on. */
   cut(offset: number): void {
     this.used = Math.max(offset, this.start) - this.start;
-    assert(this.written <= this.used, "I4: what is written is never cut");
+    assert(this.written <= this.used, "I4: written records are never truncated");
     if (this.#updatedFrom >= this.used) this.#updatedFrom = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns the maximum size of such a record with a sync mark before it. */
+  /**
+   * Returns the space needed for `length` bytes of records, plus a sync mark that may precede them.
+   */
   static roomFor(length: number): number {
     return length + recordBytes(0, 0);
   }
@@ -518,7 +543,7 @@ class LogBuffer {
   }
 }
 
-// The writers that wait, in groups that share one promise. At most one is open. Groups are
+// The waiting writers, in groups that each share one promise. At most one group is open. Groups are
 // acknowledged in the order in which they were closed.
 
 type Group = PromiseWithResolvers<void>;
@@ -527,7 +552,7 @@ class CommitGroups {
   #open: Group | undefined;
   #written: Group[] = [];
 
-  /** Whether no writer waits. */
+  /** Whether no writer is waiting. */
   get isEmpty(): boolean {
     return this.#open === undefined && this.#written.length === 0;
   }
@@ -550,7 +575,7 @@ class CommitGroups {
     if (this.#open === undefined) return;
     this.#written.push(this.#open);
     this.#open = undefined;
-    assert(this.#written.length > 0, "a closed group waits behind those before it");
+    assert(this.#written.length > 0, "a closed group is queued for acknowledgement");
   }
 
   /** Rejects the writers of the open group, whose records could not be written. */
@@ -559,7 +584,7 @@ class CommitGroups {
     this.#open = undefined;
   }
 
-  /** Returns the closed groups, oldest first, to the caller that acknowledges them. */
+  /** Removes and returns the closed groups, oldest first. The caller must acknowledge them. */
   takeWritten(): readonly Group[] {
     const groups = this.#written;
     this.#written = [];
@@ -571,7 +596,7 @@ class CommitGroups {
     for (const group of this.takeWritten()) group.resolve();
   }
 
-  /** Rejects all waiting writers, since writing has ended. */
+  /** Rejects all waiting writers, because writes have stopped permanently. */
   refuseAll(error: EngineError): void {
     for (const group of this.takeWritten()) group.reject(error);
     this.refuseOpen(error);

@@ -1,18 +1,20 @@
-// The common part of engines with a log and an index in memory: read and write path, scans,
-// snapshots.
+// The base class of engines that have a log and an in-memory index. It implements the read and
+// write paths, scans and snapshots. The index entry of a key has three integer words, `a`, `b` and
+// `c`, with which the subclass locates the value (entry-arena.ts). `a` is 0 if the key has no
+// value.
 //
 // Write path (`put`, `delete`, `batch`):
-//   1. check      limits, and that the engine is open
-//   2. roll       a file that is full is left for a new one
-//   3. append     the record goes into the log's buffer
-//   4. index      the key's words point at the new value            -> visible
-//   5. commit     to the kernel and the device, as the level says   -> acknowledged
-// When 5 fails, 4 is undone and the log is cut, so a failed write leaves no trace.
+//   1. check      validate the size limits, and that the engine is open
+//   2. roll       switch to a new file if the current one is full
+//   3. append     add the record to the log's buffer
+//   4. index      point the key's entry at the new value             -> visible
+//   5. commit     write and sync, as the durability level requires   -> acknowledged
+// If step 5 fails, step 4 is undone and the log is truncated, so a failed write leaves no trace.
 //
 // Read path (`get`):
-//   1. find       the key in the index; absent: done, no file is touched
-//   2. words      now, or as of a snapshot
-//   3. value      from where the words say; what comes from a file is verified
+//   1. find       look up the key in the index; a miss touches no file
+//   2. entry      read the entry's words, either current or as of a snapshot
+//   3. value      read the value at that location; data from a file is verified
 
 import { WriteBatch } from "../batch.ts";
 import { checkBounds } from "../check-bytes.ts";
@@ -65,7 +67,7 @@ export abstract class LoggedEngine implements Engine {
   #order: OrderedIndex | undefined;
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
-  /** The sequence of the last write. */
+  /** The sequence number of the last write. */
   protected sequence = 0;
   /** The number of keys with a value. */
   protected keyCount = 0;
@@ -94,23 +96,30 @@ export abstract class LoggedEngine implements Engine {
   /** Called when the writes so far can no longer be undone. */
   protected committed(): void {}
 
-  /** Replaces the id's newest value in place, if it is only in the log's memory. */
+  /**
+   * Overwrites the entry's latest value if it is still only in the log's buffer. Returns whether it
+   * did.
+   */
   protected replaceValue(_id: number, _value: Uint8Array): boolean {
     return false;
   }
 
-  /** Does step 2 of the write path for `length` bytes of records. May renumber the ids. */
+  /** Implements step 2 of the write path for `length` bytes of records. May renumber the ids. */
   protected abstract roll(length: number): void;
-  /** Does step 4 for a put: sets the words of the id, after `forget` for the old ones. */
+  /**
+   * Implements step 4 for a put: sets the entry's words. The old value has already been released.
+   */
   protected abstract indexValue(id: number, offset: number, value: Uint8Array): void;
-  /** Called when the value at these words is superseded; not for absent keys. */
+  /** Called when the value at this location is superseded. Not called for absent keys. */
   protected abstract forget(id: number, a: number, b: number, c: number): void;
   /** Called when a superseded value is current again, because a newer one was undone. */
   protected abstract remember(id: number, a: number, b: number, c: number): void;
-  /** Does step 3 of the read path. The caller owns the value. */
+  /** Implements step 3 of the read path. The caller owns the returned value. */
   protected abstract readValue(id: number, a: number, b: number, c: number): Uint8Array;
   protected abstract readonly readRecord: ReadRecord;
-  /** Reads many records of a scan at once; undefined when `readRecord` reads them one by one. */
+  /**
+   * Creates a reader for batches of scan records. Undefined if `readRecord` reads them one by one.
+   */
   protected newBatchReader(): BatchReader | undefined {
     return undefined;
   }
@@ -152,7 +161,7 @@ export abstract class LoggedEngine implements Engine {
     checkLimits(key, EMPTY);
     // This comes first, since it may renumber the index.
     this.roll(recordBytes(key.length, 0));
-    // An absent key needs no tombstone, but the answer waits until its absence is durable.
+    // An absent key needs no tombstone, but the acknowledgement waits until its absence is durable.
     const { index } = this.versions;
     const id = index.find(key);
     if (id !== 0 && index.entries.a(id) !== 0) this.#appendDelete(key, id, 0);
@@ -170,7 +179,7 @@ export abstract class LoggedEngine implements Engine {
     const append = (): void =>
       batch.forEach((key, value) => {
         const done = batch.count - remaining;
-        if (done % FETCHED_KEYS_MAX === 0) this.#fetch(batch, done);
+        if (done % FETCHED_KEYS_MAX === 0) this.#prefetchBatch(batch, done);
         const flags = --remaining > 0 ? FLAG_BATCH_CONTINUES : 0;
         if (value !== undefined) this.#appendPut(key, this.#idFor(key), value, flags);
         else this.#appendDelete(key, this.#idFor(key), flags);
@@ -207,7 +216,9 @@ export abstract class LoggedEngine implements Engine {
     return this.versions.snapshot();
   }
 
-  /** From now on the index is in memory that threads share, and told to them as it grows. */
+  /**
+   * Moves the index to shared memory. From then on, its changes are published to attached threads.
+   */
   share(): EngineHandle {
     this.assertOpen();
     if (this.#owned === undefined) {
@@ -224,29 +235,31 @@ export abstract class LoggedEngine implements Engine {
   }
 
   readonly #writeEach = (writes: WriteBatch) => {
-    this.#fetch(writes, 0);
+    this.#prefetchBatch(writes, 0);
     return writeEach(this, writes);
   };
 
-  #fetch(batch: WriteBatch, from: number): void {
+  #prefetchBatch(batch: WriteBatch, from: number): void {
     const hashes = this.#hashes;
     const count = Math.min(hashes.length, batch.count - from);
     for (let i = 0; i < count; i++) hashes[i] = batch.keyHash(from + i);
     this.fetch(hashes, count);
   }
 
-  /** Has the processor fetch what writes of keys with these hashes will read. */
+  /** Prefetches into the CPU cache the data that writes of keys with these hashes will read. */
   protected fetch(hashes: Uint32Array, count: number): void {
     this.versions.index.fetch(hashes, count);
   }
 
-  /** Tells the files that words of the index point into, and what of them is in shared memory. */
+  /** Publishes the files that index entries refer to, and the parts of them in shared memory. */
   protected abstract describeFiles(tell: (news: unknown) => void): void;
 
-  /** Moves values that are kept in memory to where other threads read them too. */
+  /** Moves in-memory values to shared memory, so that other threads can read them. */
   protected shareTail(_tell: (news: unknown) => void): void {}
 
-  /** Call it when a file gets a slot, or when nothing points into it any more. */
+  /**
+   * Must be called when a file is assigned a slot, and when no entry refers to the file any more.
+   */
   protected readonly tellFile = (slot: number, file?: FileNews["file"]): void => {
     this.#owned?.tell({ kind: "file", slot, ...(file === undefined ? {} : { file }) });
   };
@@ -279,7 +292,7 @@ export abstract class LoggedEngine implements Engine {
     throw new EngineError("ENGINE_CLOSED", what);
   }
 
-  /** Runs a change of the manifest; if its outcome is unknown, writing ends. */
+  /** Applies a change to the manifest. If its outcome is unknown, stops all further writes. */
   protected changeManifest<T>(change: () => T): T {
     try {
       return change();
@@ -295,7 +308,7 @@ export abstract class LoggedEngine implements Engine {
     return this.versions.memoryBytes + (this.#order?.memoryBytes ?? 0);
   }
 
-  /** Drops the entries of deleted keys when they are most of the index. */
+  /** Drops the entries of deleted keys once they make up most of the index. */
   protected maybeRebuildIndex(): void {
     const deleted = this.versions.index.size - this.keyCount;
     if (deleted <= this.keyCount || deleted < 1024 || this.versions.hasSnapshots) return;
@@ -354,7 +367,7 @@ export abstract class LoggedEngine implements Engine {
     });
   }
 
-  /** Returns all ids in the order of their keys; the first call builds the order. */
+  /** Returns the ordered index over all ids. It is built on the first call. */
   protected ordered(): OrderedIndex {
     const { entries, size } = this.versions.index;
     this.#order ??= new OrderedIndex(entries, entries.allIds(size));
@@ -365,6 +378,6 @@ export abstract class LoggedEngine implements Engine {
     if (snapshot === undefined) return undefined;
     const ours = snapshot instanceof IndexSnapshot && snapshot.owner === this.versions;
     if (ours && snapshot.open) return snapshot;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or is not of this engine");
+    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 }

@@ -1,11 +1,12 @@
-// Compresses and decompresses blocks of LZ4 (github.com/lz4/lz4, doc/lz4_Block_format.md).
+// Compresses and decompresses LZ4 blocks (github.com/lz4/lz4, doc/lz4_Block_format.md).
 //
-// A native module takes longer to be called, and to make the buffer that it returns, than to
-// process 4 KiB. So these are functions in WebAssembly. They copy 16 bytes at a time, and may write
-// so many behind the end of their output. Without WebAssembly (`tryWasm`) and for long blocks, the
-// native module compresses, and plain-lz4.ts decompresses.
+// Calling a native module and allocating its result buffer takes longer than processing 4 KiB, so
+// the codec is written in WebAssembly (assembled with wasm.ts). It copies 16 bytes at a time, and
+// may write up to 16 bytes past the end of its output. For long blocks, or if WebAssembly is
+// unavailable (`tryWasm`), the native module compresses and plain-lz4.ts decompresses.
 //
-// Invariant: nothing in the memory outlives a call, except what `compressBlock` returns.
+// Invariant: no data in the WebAssembly memory outlives a call, except the result of
+// `compressBlock`.
 
 import { compressSync } from "lz4-napi";
 import { decodeLz4 } from "./plain-lz4.ts";
@@ -51,11 +52,11 @@ interface Lz4 {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): void };
   /** Returns the end of the output, or 0 if the input is not valid. */
   decode(from: number, fromEnd: number, to: number, toEnd: number): number;
-  /** Returns the end of the output. The table is memory of `TABLE_BYTES`. */
+  /** Returns the end of the output. `table` is the address of `TABLE_BYTES` for the hash table. */
   encode(from: number, fromEnd: number, to: number, table: number): number;
 }
 
-// The places of parameters, and then of variables.
+// The indexes of the WebAssembly locals: first the parameters, then the variables.
 const [FROM, FROM_END, TO] = [0, 1, 2];
 const [LENGTH, SOURCE, STOP] = [4, 5, 6];
 
@@ -69,7 +70,7 @@ function decoder(): Code {
   const TO_END = 3;
   const [START, TOKEN, BYTE, DISTANCE] = [7, 8, 9, 10];
   const INVALID: Code = [int(0), RETURN];
-  /** A length of 15 goes on in the next bytes, up to the first that is not 255. */
+  /** A length of 15 continues in the following bytes, up to the first byte that is not 255. */
   const readLength: Code = when(
     [get(LENGTH), int(15), EQUAL],
     repeat(
@@ -92,9 +93,9 @@ function decoder(): Code {
         when([get(STOP), get(TO_END), ABOVE, get(FROM), get(FROM_END), ABOVE, OR], INVALID),
         copy(LOAD_128, STORE_128, 16),
         set(TO, get(STOP)),
-        // The last ones have no match behind them.
+        // The last literals of a block are not followed by a match.
         when([get(FROM), get(FROM_END), EQUAL], get(TO), RETURN),
-        // A match: bytes of the output again, which may reach into what it writes.
+        // A match repeats earlier output. Its source may overlap the bytes that it writes.
         set(DISTANCE, get(FROM), LOAD_16),
         raise(FROM, int(2)),
         set(SOURCE, get(TO), get(DISTANCE), SUBTRACT),
@@ -117,19 +118,24 @@ function decoder(): Code {
 
 const TABLE_BITS = 12;
 const TABLE_BYTES = 2 << TABLE_BITS;
-/** Multiplied by this, the upper bits of a word depend on all of it (Knuth, TAOCP 3, 6.4). */
+/**
+ * Multiplicative hashing: the product's upper bits depend on all input bits (Knuth, TAOCP 3, 6.4).
+ */
 const HASH_FACTOR = 2_654_435_761;
-/** A match begins so far before the end at least, and ends before the last literals. */
+/**
+ * The format requires that a match starts at least 12 bytes before the end of the block, and that
+ * the last 5 bytes are literals.
+ */
 const [MATCH_START_MIN, LITERALS_MIN] = [12, 5];
-/** The places of matches that are tried are further apart after each `1 << SKIP_BITS` failures. */
+/** The step between match attempts grows by one byte after every `1 << SKIP_BITS` failures. */
 const SKIP_BITS = 6;
 
-// The places of the encoder: the last parameter, and more variables.
+// The indexes of the encoder's locals: its last parameter, and its additional variables.
 const TABLE = 3;
 const [ANCHOR, AT, MATCH, WORD, SLOT, TRIES, FOUND] = [7, 8, 9, 10, 11, 12, 13];
 const [TOKEN_AT, TOKEN, LAST_START, LAST_END] = [14, 15, 16, 17];
 
-/** Writes a length whose first 15 are in the token. */
+/** Writes the extra bytes of a length of 15 or more. The token holds the first 15. */
 const writeLength: Code = when(
   [get(LENGTH), int(15), AT_LEAST],
   raise(LENGTH, int(-15)),
@@ -139,7 +145,7 @@ const writeLength: Code = when(
   ),
   ...[get(TO), get(LENGTH), STORE_8, raise(TO, int(1))],
 );
-/** The length, as far as the token has room for it. */
+/** The part of the length that fits in the token: min(length, 15). */
 const shortLength: Code = [...[get(LENGTH), int(15), get(LENGTH), int(15), BELOW], SELECT];
 const writeLiterals: Code = [
   set(TOKEN_AT, get(TO)),
@@ -201,8 +207,8 @@ const writeMatch: Code = [
 ];
 
 /**
- * Greedy, as LZ4's fast mode: a table has the last place of each hash of four bytes, and a match is
- * taken where it is found.
+ * A greedy encoder, like LZ4's fast mode: a hash table holds the last position of each four-byte
+ * sequence, and the first match found is used.
  */
 function encoder(): Code {
   return [
@@ -240,18 +246,18 @@ const wasm = tryWasm(() => {
 });
 let bytes = new Uint8Array(wasm?.memory.buffer ?? new ArrayBuffer(0));
 
-/** What a function writes behind its output at most. */
+/** The maximum number of bytes that the codec writes past the end of its output. */
 const SPARE_BYTES = 16;
-/** The memory never shrinks, so longer blocks are decoded outside of it. */
+/** WebAssembly memory never shrinks, so longer blocks are decoded in JavaScript. */
 const BYTES_MAX = 1024 * 1024;
-/** The table has places of 16 bits. */
+/** The longest block for the WebAssembly encoder, whose hash table stores 16-bit positions. */
 const ENCODED_MAX = 65_536;
-/** A block needs a match for compression, and with it so many bytes. */
+/** The shortest block that can contain a match. */
 const ENCODED_MIN = MATCH_START_MIN + 1;
 
 /**
- * Returns the block as LZ4 packs it, behind its length (u32, little-endian). It is valid until the
- * next call of a function of this file.
+ * Returns the LZ4-compressed block, prefixed with its uncompressed length (u32, little-endian). The
+ * result is valid until the next call to a function of this module.
  */
 export function compressBlock(block: Uint8Array): Uint8Array {
   const { length } = block;
@@ -269,12 +275,13 @@ export function compressBlock(block: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the block that `packed` has behind its length (u32, little-endian), in a new array or at
- * the beginning of `target` if that is long enough; undefined if it is not valid.
+ * Decompresses `packed`, which starts with the uncompressed length (u32, little-endian). The result
+ * is at the start of `target` if that is long enough, and otherwise in a new array. Returns
+ * undefined if the input is invalid.
  */
 export function uncompressBlock(packed: Uint8Array, target?: Uint8Array): Uint8Array | undefined {
   const length = packed[0]! + packed[1]! * 256 + packed[2]! * 65_536 + packed[3]! * 16_777_216;
-  // No byte of the input stands for more than 255 of the output.
+  // One input byte never expands to more than 255 output bytes.
   if (!(length <= 255 * packed.length)) return undefined;
   if (wasm === undefined || length + packed.length > BYTES_MAX) {
     const fits = target !== undefined && target.length >= length;

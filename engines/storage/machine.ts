@@ -21,10 +21,10 @@ import { cachedFilesMax } from "./process-limits.ts";
 
 // The clock is only read here.
 //
-// A reading is a double of nanoseconds since the process began. `performance.now`, bound once, is
-// the cheapest of Node's monotonic clocks (measured on Node 26: 40 ns, against 45 for
-// `process.hrtime()` and 55 for `process.hrtime.bigint()`), and a double of nanoseconds stays exact
-// for 104 days.
+// A reading is the number of nanoseconds since the process started, as a double. `performance.now`,
+// bound once, is the cheapest of Node's monotonic clocks (measured on Node 26: 40 ns, against 45
+// for `process.hrtime()` and 55 for `process.hrtime.bigint()`), and a double counts nanoseconds
+// exactly for 104 days.
 
 const nowMs = performance.now.bind(performance);
 const RAW_ORIGIN_NS = process.hrtime.bigint();
@@ -40,7 +40,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** The same time through another function, so that a fault in one of the two can be detected. */
+/** A second monotonic clock on a different API, used to cross-check `systemClock`. */
 export const rawClock: Clock = {
   now(): number {
     return Number(process.hrtime.bigint() - RAW_ORIGIN_NS);
@@ -52,10 +52,10 @@ export function wallClockMs(): number {
   return Date.now();
 }
 
-// Long synchronous work must return to the event loop now and then. Otherwise timers and sockets
-// wait until its end, and buffers of native code are not freed.
+// Long synchronous work must yield to the event loop periodically. Otherwise timers and sockets are
+// starved, and native buffers are not freed.
 
-/** Settles when the event loop has handled what was due. */
+/** Resolves after the event loop has processed pending I/O events. */
 export function turn(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
@@ -67,7 +67,7 @@ class NodeFile implements File {
   wasWriteMapped = false;
   readonly #fd: number;
   #open = true;
-  /** Takes writes that are expected at the end. */
+  /** Handles appends to preallocated space while `expectAppends` is in effect. */
   #tail: MappedTail | ZeroedTail | undefined;
 
   constructor(filePath: string, fd: number) {
@@ -162,35 +162,34 @@ class NodeFile implements File {
     });
   }
 
-  /** Returns whether it was open. */
+  /** Marks the file as closed and trims its preallocated space. Returns whether it was open. */
   #end(): boolean {
     if (!this.#open) return false;
     this.#open = false;
-    // An error leaves what a crash leaves.
+    // If trimming fails, the zero padding remains as after a crash, and recovery removes it.
     ignoreIoErrors(() => this.#tail?.trim());
     this.#tail = undefined;
     return true;
   }
 }
 
-// The end of a growing file of which each write is synced. It has zeros behind the last byte
-// written, and records replace them. So the length of the file stays the same, and a sync writes
-// data only: otherwise the file system has to commit its journal too, since fdatasync(2) must make
-// a new length durable, which takes about as long again.
+// The tail of a growing file in which every write is synced. The file is extended with zeros in
+// advance, and records overwrite them. The file length then stays the same, so a sync only writes
+// data. Otherwise fdatasync(2) must make the new length durable, which forces a journal commit and
+// roughly doubles the latency.
 //
-// Space that is only reserved, by fallocate(2), would not do: its first write is noted in the
-// journal as well.
+// Reserving space with fallocate(2) is not enough: the first write to such space is journaled too.
 //
-// Invariant: behind `end` there are zeros only, up to the end of the file. They are cut off by
-// `trim`, or after a crash by the next open.
+// Invariant: the file contains only zeros after `end`. They are removed by `trim`, or by the next
+// open after a crash.
 
 const ZEROS = new Uint8Array(64 * 1024);
 
 class ZeroedTail {
   readonly #fd: number;
-  /** The end of what was written. */
+  /** The end offset of the written data. */
   end: number;
-  /** The length of the file. */
+  /** The length of the file, including the preallocated zeros. */
   #roomEnd: number;
   #isRefused = false;
 
@@ -201,12 +200,13 @@ class ZeroedTail {
     this.#roomEnd = end;
   }
 
-  /** Makes room for a write, which the caller then does. */
+  /** Preallocates space for a write. Always returns false: the caller performs the write. */
   write(_buffer: Uint8Array, _offset: number, length: number, position: number): false {
     if (position + length > this.#roomEnd && !this.#isRefused) this.#makeRoom();
     return false;
   }
 
+  /** Records that the caller has written the file up to `end`. */
   noteWritten(end: number): void {
     this.end = Math.max(this.end, end);
     this.#roomEnd = Math.max(this.#roomEnd, end);
@@ -224,10 +224,10 @@ class ZeroedTail {
 
   #makeRoom(): void {
     try {
-      // It may write less, which is less room.
+      // A short write is harmless: it preallocates less space.
       this.#roomEnd += fs.writeSync(this.#fd, ZEROS, 0, ZEROS.length, this.#roomEnd);
     } catch {
-      // On a full disk there may still be room for the record itself.
+      // On a nearly full disk, the record itself may still fit.
       this.#isRefused = true;
       this.truncate(this.end);
     }
@@ -284,7 +284,8 @@ export const nodeFileSystem: FileSystem = {
 
 /**
  * Throws ENGINE_UNAVAILABLE on Windows. Opening a store syncs or locks a folder before it changes
- * anything, so these two calls check. An import does not, since clients of a cluster need no files.
+ * anything, so the check is made in those two calls. It is not made on import, because cluster
+ * clients need no files.
  */
 function checkPlatform(): void {
   const problem = findPlatformProblem(process.platform);
@@ -293,7 +294,7 @@ function checkPlatform(): void {
 
 let bootId: number | undefined;
 
-/** Linux draws a UUID at each start. */
+/** Derives the boot id from the random UUID that Linux generates at each boot. */
 function readBootId(): number {
   try {
     const uuid = fs.readFileSync("/proc/sys/kernel/random/boot_id", "latin1");
@@ -303,25 +304,29 @@ function readBootId(): number {
   }
 }
 
-// The lock on a data folder allows one engine at a time, over all processes and threads.
+// The lock on a data folder admits one engine at a time, across all processes and threads.
 //
-// It is a lock of the operating system on the empty file LOCK. The kernel drops it when its holder
-// dies, however that happens, so there is nothing stale to guess about.
+// It is an operating system lock on the empty file LOCK. The kernel releases it when its holder
+// dies for any reason, so there are no stale locks to detect.
 //
-// A plain POSIX lock would be dropped as soon as its process closes any other descriptor of the
-// file, as a program does that copies its own folder. This one belongs to the open file itself
-// (F_OFD_SETLK on Linux, flock on macOS), which Node cannot ask for: fs-native-extensions does.
+// A plain POSIX lock is released as soon as the process closes any descriptor of the file, which
+// happens when a program copies its own data folder. This lock belongs to the open file description
+// instead (F_OFD_SETLK on Linux, flock on macOS). Node has no API for that, so we use
+// fs-native-extensions.
 //
-// Releases up to 0.1.0 lock by an exclusive SQLite transaction on the same file, which takes POSIX
-// locks on the bytes from PENDING_BYTE on. We lock the same bytes, so both keep each other out.
-// Where the package has no binary for the machine, that transaction is our lock as well.
+// Releases up to 0.1.0 lock with an exclusive SQLite transaction on the same file, which takes
+// POSIX locks on the bytes from PENDING_BYTE on. We lock the same bytes, so old and new releases
+// exclude each other. If fs-native-extensions has no binary for this machine, we fall back to that
+// transaction.
 
-/** SQLite locks these bytes of a file: the pending one, the reserved one, 510 shared ones. */
+/** The range that SQLite locks: the pending byte, the reserved byte and 510 shared bytes. */
 const PENDING_BYTE = 0x4000_0000;
 const LOCK_BYTES = 512;
 const SQLITE_BUSY = 5;
 
-/** Returns true if the lock was free and is ours now; throws where there is no such lock. */
+/**
+ * Returns whether the lock was acquired. Throws if the system does not support this kind of lock.
+ */
 type TryLock = (fd: number) => boolean;
 
 /** Undefined before the first lock; null if this machine does not support it. */
@@ -351,15 +356,15 @@ function lockFolder(dir: string): FolderLock {
   }
 }
 
-/** Returns undefined where the kernel has no such lock. */
+/** Returns undefined if the kernel does not support open file description locks. */
 function lockOpenFile(dir: string, file: string, tryOpen: TryLock): FolderLock | undefined {
   const fd = fs.openSync(file, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644);
   let isOurs = false;
   try {
     isOurs = tryOpen(fd);
   } catch {
-    // The lock is not tried again: closing its descriptor would drop the lock of a transaction of
-    // ours.
+    // Never try this lock again: closing its descriptor would release the POSIX locks that this
+    // process holds through the SQLite fallback.
     tryLock = null;
     fs.closeSync(fd);
     return undefined;
@@ -377,11 +382,13 @@ function lockOpenFile(dir: string, file: string, tryOpen: TryLock): FolderLock |
   };
 }
 
-/** Referenced here, since the garbage collector closes an unused database, and drops its lock. */
+/**
+ * Keeps the databases reachable: the garbage collector would close them and release their locks.
+ */
 const heldTransactions = new Set<Database>();
 
 function lockByTransaction(dir: string, file: string): FolderLock {
-  // Loaded only here: it takes time and memory, and some versions of Node warn of it.
+  // Loaded lazily: it costs time and memory, and some Node versions print a warning for it.
   const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
   const database = new DatabaseSync(file);
   try {
@@ -402,12 +409,12 @@ function lockByTransaction(dir: string, file: string): FolderLock {
 function locked(dir: string, file: string, cause?: unknown): EngineError {
   return new EngineError(
     "ENGINE_LOCKED",
-    `${dir} is in use by another process, or is open already in this one; close it first`,
+    `${dir} is in use by another process, or is already open in this one; close it first`,
     { file, cause },
   );
 }
 
-// A Node without SQLite is too old, and would fail later with an error that does not say so.
+// A Node version without node:sqlite is too old, and would fail later with a confusing error.
 if (!isBuiltin("node:sqlite")) {
   throw new EngineError("ENGINE_UNAVAILABLE", `ringbench ${needsNode(process.versions.node)}`);
 }

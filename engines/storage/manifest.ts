@@ -1,4 +1,4 @@
-// The manifest lists the files of a store, and is replaced as a whole.
+// The manifest lists the files of a store, and is always replaced atomically.
 //
 //   ringbench-manifest 1
 //   000001.log 134217704
@@ -6,10 +6,10 @@
 //   000002.sst 4194304 1
 //   checksum 9f3c0a1e
 //
-// The file that is being written is `open`; every other has its length in bytes, which reveals
-// truncation even at the end of a record. A third word is the level of a table. A missing file is
-// damage, never an empty store. A file that is not listed was left by a crash, and has no
-// acknowledged data.
+// The file that is being written is `open`; every other file is listed with its length in bytes,
+// which reveals truncation even at a record boundary. The optional third field is the level of a
+// table. A missing file counts as corruption, never as an empty store. A file that is not listed
+// was left by a crash, and has no acknowledged data.
 
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
@@ -50,7 +50,7 @@ export function readManifest(fileSystem: FileSystem, dir: string): ManifestEntry
   const bodyEnd = text.lastIndexOf("checksum ");
   const body = text.slice(0, Math.max(0, bodyEnd));
   if (!body.startsWith(`${FIRST_LINE}\n`) || text.slice(bodyEnd) !== checksumLine(body)) {
-    throw corruption(file, Math.max(0, bodyEnd), "the manifest does not verify");
+    throw corruption(file, Math.max(0, bodyEnd), "the manifest fails verification");
   }
   return body
     .split("\n")
@@ -62,15 +62,15 @@ export function readManifest(fileSystem: FileSystem, dir: string): ManifestEntry
     });
 }
 
-/** The last line of a manifest, which covers all before it. */
+/** Returns the last line of a manifest: the checksum of all preceding lines. */
 export function checksumLine(body: string): string {
   const checksum = checksumBytes(new TextEncoder().encode(body), 0);
   return `checksum ${checksum.toString(16).padStart(8, "0")}\n`;
 }
 
 /**
- * Returns the entries of the manifest; none for a new store. Throws ENGINE_CORRUPTION if there is
- * no manifest, but a file with data that `isOurs` accepts.
+ * Returns the entries of the manifest, or an empty list for a new store. Throws ENGINE_CORRUPTION
+ * if the manifest is missing although a file accepted by `isDataFile` contains data.
  */
 export function listedFiles(
   { fileSystem, dir }: EngineOptions,
@@ -83,17 +83,21 @@ export function listedFiles(
     const sizeBytes = file.sizeSync();
     file.closeSync();
     if (sizeBytes > LOG_HEADER_BYTES) {
-      throw corruption(path.join(dir, MANIFEST_NAME), 0, `it is missing, but ${name} has data`);
+      throw corruption(
+        path.join(dir, MANIFEST_NAME),
+        0,
+        `the manifest is missing, but ${name} contains data`,
+      );
     }
   }
   return [];
 }
 
-/** Throws ENGINE_CORRUPTION if a listed file is missing or has another length. */
+/** Throws ENGINE_CORRUPTION if a listed file is missing or has the wrong length. */
 export function checkListed(fileSystem: FileSystem, dir: string, entry: ManifestEntry): void {
   const file = path.join(dir, entry.name);
   if (!fileSystem.existsSync(file)) {
-    throw corruption(file, 0, "it is missing, but the manifest lists it");
+    throw corruption(file, 0, "the file is listed in the manifest, but missing");
   }
   if (entry.sizeBytes === undefined) return;
   const opened = fileSystem.openSync(file, "read");
@@ -101,7 +105,11 @@ export function checkListed(fileSystem: FileSystem, dir: string, entry: Manifest
   opened.closeSync();
   if (sizeBytes === entry.sizeBytes) return;
   const at = Math.min(sizeBytes, entry.sizeBytes);
-  throw corruption(file, at, `it has ${sizeBytes} bytes, the manifest says ${entry.sizeBytes}`);
+  throw corruption(
+    file,
+    at,
+    `the file has ${sizeBytes} bytes, but the manifest lists ${entry.sizeBytes}`,
+  );
 }
 
 /** Removes the remains of a crash: temporary files, and those that `isOrphan` accepts. */

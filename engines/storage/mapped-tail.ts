@@ -1,17 +1,18 @@
-// The end of a growing file, mapped into memory. A small record costs a write(2) of some
-// microseconds otherwise, which is most of the time of a put; a copy into the mapping costs a
-// seventh. Either way the kernel has the bytes, and a killed process loses none.
+// The memory-mapped tail of a growing file. A write(2) of a small record takes a few microseconds,
+// which dominates the latency of a put; copying it into a mapping takes a seventh of that. Either
+// way the kernel has the bytes, so they survive if the process is killed.
 //
-// The mapping needs functions of the C library, which Node calls through its experimental
-// `node:ffi`. Without it (`--no-experimental-ffi`, another system, a file system that does not keep
-// room for sure), files are written as ever.
+// Mapping a file requires C library functions, which Node calls through the experimental
+// `node:ffi`. If mapping is unavailable (`--no-experimental-ffi`, another platform, or a file
+// system that cannot guarantee reserved space), files are written with write(2).
 //
 // Invariants:
-//  I1. The disk has room for all of the window, and nothing but a failing device or another program
-//      that changes the file can take it away: a write to the window has no way to fail but SIGBUS.
+//  I1. Disk space is reserved for the entire mapped window. Only a failing device, or another
+//      program that changes the file, can invalidate it. This matters because a write to a mapping
+//      can only fail with SIGBUS.
 //  I2. Bytes are written in ascending order, so that a killed process leaves a prefix.
-//  I3. Behind the last byte written the file has zeros, up to the end of the window. They are cut
-//      off by `trim`, or after a crash by the next open.
+//  I3. The file contains zeros from the last written byte to the end of the window. They are
+//      removed by `trim`, or by the next open after a crash.
 
 import assert from "node:assert";
 import fs from "node:fs";
@@ -30,19 +31,21 @@ const MAP_FAILED = 0xffff_ffff_ffff_ffffn;
 const PAGE_BYTES = 64 * 1024;
 const WINDOW_BYTES_MIN = 4 * PAGE_BYTES;
 const WINDOW_BYTES_MAX = 16 * PAGE_BYTES;
-/** For longer writes the call costs less than the copy. */
+/** For longer writes, write(2) is faster than copying into the mapping. */
 const WRITE_BYTES_MAX = 4096;
 
 /**
- * ext4 and tmpfs, as statfs(2) calls them. What fallocate(2) reserves can be written to on any file
- * system, by its manual, but where files share blocks a copy takes the reserved ones: the next
- * write needs new ones, and a mapping has no error for a full disk but SIGBUS. `cp` makes such
- * copies by default, on XFS and Btrfs for example. These two cannot: neither fs/ext4/file.c nor
- * mm/shmem.c of Linux 6.18 has a `remap_file_range`.
+ * The statfs(2) magic numbers of ext4 and tmpfs, on which reserved space stays reserved.
  *
- * ext4 also keeps room for what it notes when reserved blocks are written (`reserved_clusters` in
- * admin-guide/ext4.rst of the kernel). ext2 and ext3 have its number, and so has a 9p mount of a
- * host with ext4, but none of them has fallocate(2). overlayfs has a number of its own.
+ * According to its manual, fallocate(2) guarantees later writes on any file system. But with
+ * reflinks, a copy of the file shares the reserved blocks, so the next write must allocate new
+ * ones, and on a full disk a mapping then raises SIGBUS. `cp` makes such copies by default, on XFS
+ * and Btrfs for example. ext4 and tmpfs have no reflinks: neither fs/ext4/file.c nor mm/shmem.c of
+ * Linux 6.18 has a `remap_file_range`.
+ *
+ * ext4 also reserves space for the metadata that it updates when preallocated blocks are written
+ * (`reserved_clusters` in the kernel's admin-guide/ext4.rst). ext2, ext3 and a 9p mount of an ext4
+ * host report the same magic number, but do not support fallocate(2). overlayfs has its own number.
  */
 const RESERVING = new Set([0xef53, 0x0102_1994]);
 
@@ -53,7 +56,7 @@ function isPlatformSupported(): boolean {
 }
 
 function loadNative() {
-  // Node warns of what is experimental. Nothing depends on it here.
+  // Suppress Node's warning about the experimental API: there is a fallback without it.
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {
@@ -68,7 +71,9 @@ function loadNative() {
 
 let native: ReturnType<typeof loadNative> | null = null;
 
-/** Returns why logs at this path cannot be mapped, or undefined if nothing is known against it. */
+/**
+ * Returns the reason why logs at this path cannot be mapped, or undefined if no reason is known.
+ */
 export function findMappingObstacle(path: string): "platform" | "ffi" | "file system" | undefined {
   if (!isPlatformSupported()) return "platform";
   if (native === null) native = loadNative();
@@ -76,20 +81,21 @@ export function findMappingObstacle(path: string): "platform" | "ffi" | "file sy
   return RESERVING.has(fs.statfsSync(path).type) ? undefined : "file system";
 }
 
-// The kernel counts what a process writes: `wchar` in /proc/PID/io, by which tools and our own
-// measurements see whether a process writes, and how much. It misses what goes through a mapping.
-// A write to /dev/null has it count those bytes too, for whoever looks, and from any process: the
-// device takes every length and reads nothing (`write_null` in drivers/char/mem.c of Linux).
+// The kernel counts the bytes that a process writes (`wchar` in /proc/PID/io). External tools and
+// our own measurements rely on this counter, but it misses writes through a mapping. So we write
+// the same number of bytes to /dev/null, which makes the counter correct for observers in any
+// process. The device accepts any length without reading the data (`write_null` in Linux's
+// drivers/char/mem.c).
 
-/** The tails of this thread that are mapped. */
+/** This thread's tails that currently have a mapping. */
 const mapped = new Set<MappedTail>();
 
-/** Undefined before its first use; null where there is none. */
+/** The descriptor of /dev/null: undefined before its first use, null if it is unavailable. */
 let sink: number | null | undefined;
 
 function openSink(): number | null {
   try {
-    // Where devices are missing, a program may have left a file of this name, which would grow.
+    // On a system without device nodes, /dev/null may be a regular file, which would grow.
     if (!fs.statSync("/dev/null").isCharacterDevice()) return null;
     return fs.openSync("/dev/null", fs.constants.O_WRONLY);
   } catch {
@@ -98,8 +104,8 @@ function openSink(): number | null {
 }
 
 /**
- * Has the kernel count all that this thread has written. Of a log that nobody asks for, it has
- * counted all but the window, which is at most 1 MiB.
+ * Adds all of this thread's mapped writes to the kernel's `wchar` counter. Without this call, the
+ * counter lags by up to one window (at most 1 MiB) per log.
  */
 export function countMappedWrites(): void {
   for (const tail of mapped) tail.count();
@@ -107,17 +113,17 @@ export function countMappedWrites(): void {
 
 export class MappedTail {
   readonly #fd: number;
-  /** The end of what was written. */
+  /** The end offset of the written data. */
   #end: number;
-  /** The kernel has yet to count as many bytes as lie between this and `end`. */
+  /** `end` minus this offset is the number of bytes not yet added to the kernel's counter. */
   #countedTo: number;
   #start = 0;
   #sizeBytes = 0;
   #address = 0n;
   #words = NO_WORDS;
-  /** The buffer of the last write, as words. */
+  /** A cached 32-bit view of the source buffer of the last write. */
   #source: Int32Array = NO_WORDS;
-  /** The length of the file with the room that was made for the window; 0 if there is none. */
+  /** The file length including the space reserved for the window; 0 if no space is reserved. */
   #roomEnd = 0;
   #isRefused = false;
 
@@ -133,7 +139,7 @@ export class MappedTail {
     return this.#end;
   }
 
-  /** Returns false if the caller has to call write(2); it then tells of it by `noteWritten`. */
+  /** Returns false if the caller must use write(2) instead, and then call `noteWritten`. */
   write(buffer: Uint8Array, offset: number, length: number, position: number): boolean {
     const from = buffer.byteOffset + offset;
     if (this.#isRefused || length > WRITE_BYTES_MAX) return false;
@@ -159,7 +165,7 @@ export class MappedTail {
     this.#end = end;
   }
 
-  /** Has the kernel count what was written through the mapping since the last call. */
+  /** Adds the bytes written through the mapping since the last call to the kernel's counter. */
   count(): void {
     const bytes = this.#end - this.#countedTo;
     if (bytes === 0) return;
@@ -168,7 +174,7 @@ export class MappedTail {
     if (sink !== null) fs.writeSync(sink, this.#words, 0, bytes);
   }
 
-  /** Cuts off the zeros behind the last byte written. */
+  /** Truncates the zeros after the last written byte. */
   trim(): void {
     if (this.#roomEnd > this.#end) this.truncate(this.#end);
     else this.#unmap();
@@ -186,7 +192,7 @@ export class MappedTail {
     if (this.#sizeBytes === 0) return;
     this.count();
     mapped.delete(this);
-    // The views are empty from now on, so that no later access can reach freed memory.
+    // Detach the buffer, so that no later access can reach unmapped memory.
     this.#words.buffer.transfer(0);
     assert(this.#words.length === 0);
     native!.munmap(this.#address, BigInt(this.#sizeBytes));
@@ -195,7 +201,7 @@ export class MappedTail {
     this.#sizeBytes = 0;
   }
 
-  /** Maps the window that begins with the page of `position`; false if that is impossible. */
+  /** Maps a window that starts at the page containing `position`. Returns false on failure. */
   #moveTo(position: number): boolean {
     const sizeBytes = Math.min(WINDOW_BYTES_MAX, Math.max(WINDOW_BYTES_MIN, 4 * this.#sizeBytes));
     this.#unmap();
@@ -203,7 +209,7 @@ export class MappedTail {
     const [from, size] = [BigInt(start), BigInt(sizeBytes)];
     const { fallocate, mmap, toArrayBuffer } = native!;
     this.#isRefused = true;
-    // If it fails it may have made the file longer all the same.
+    // Set this first, because even a failed fallocate may have extended the file.
     this.#roomEnd = start + sizeBytes;
     if (fallocate(this.#fd, 0, from, size) !== 0) {
       this.trim();

@@ -1,21 +1,21 @@
-// The disk of a simulated node. It is in memory, outlives the node's processes, and can inject
+// The disk of a simulated node. It is held in memory, outlives the node's processes, and can inject
 // faults.
 //
-//   mount        a process starts; its view of the disk is a FileSystem
-//   kill         it dies: what the kernel holds stays, and may be lost later; locks are released
-//   losePower    it dies, and what was not synced is lost, or torn, by seed
-//   wipe         it dies, and the disk is a new one
+//   mount        starts a process, which sees the disk as a FileSystem
+//   kill         kills the process: unsynced data stays in the page cache; locks are released
+//   losePower    kills the process; unsynced data is lost or torn, depending on the seed
+//   wipe         kills the process, and replaces the disk with an empty one
 //
 // Modelled on the storage of TigerBeetle's simulator (src/testing/storage.zig), Pebble's
 // MemFS.CrashClone (vfs/mem_fs.go), and the study of what file systems do after a crash by Pillai
 // et al., "All File Systems Are Not Created Equal", OSDI 2014, section 3.
 //
 // Invariants:
-//  I1. One process at a time has the disk mounted.
-//  I2. Once the machine is off, running operations never settle, and every call throws. Only
-//      closing a file and releasing a lock succeed, since engines do so after errors.
-//  I3. Between a planned crash and that moment the same holds, but running operations fail, so that
-//      the test that drives the process learns of the crash.
+//  I1. Only one process at a time has the disk mounted.
+//  I2. Once the machine is off, pending operations never settle, and every call throws. Only
+//      closing a file and releasing a lock succeed, since engines do both after errors.
+//  I3. Between an injected crash and the machine going off the same holds, except that pending
+//      operations reject, so that the test that drives the process detects the crash.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -40,7 +40,7 @@ interface RottenBit {
 }
 
 export class MemoryDisk {
-  /** The limit for the size of all files. A write beyond it writes what fits, and throws ENOSPC. */
+  /** The limit on the total file size. A write that exceeds it is cut short, and throws ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
   #names = new MemoryNames();
   readonly #faults = new DiskFaults();
@@ -56,7 +56,10 @@ export class MemoryDisk {
 
   /** Starts a process. `kill`, `losePower` or `wipe` must have ended the previous one. */
   mount(options: MountOptions = {}): FileSystem {
-    assert(this.#mount === undefined, "I1: the process before was ended");
+    assert(
+      this.#mount === undefined,
+      "I1: the previous process must end before the disk is mounted again",
+    );
     this.#mount = new MemoryMount({
       bootId: this.#bootId,
       names: this.#names,
@@ -79,8 +82,9 @@ export class MemoryDisk {
   }
 
   /**
-   * Ends the process, and loses unsynced sectors and names at random; all without `random`. Such a
-   * sector may also have the bytes of a removed file, as on some file systems.
+   * Ends the process, and drops a random subset of the unsynced sectors and directory changes, or
+   * all of them if `random` is omitted. As on some real file systems, a lost sector may contain
+   * data from a removed file.
    */
   losePower(random?: RandomLike): void {
     this.kill();
@@ -97,39 +101,39 @@ export class MemoryDisk {
   }
 
   /**
-   * Plans a crash at the changing operation `count` from now on, 1 being the next. If that is a
-   * write, the share `writtenShare` (0 to 1) of its bytes is written; any other has no effect.
-   * Every later call throws until `kill` or `losePower`. Replaces an earlier plan; Infinity cancels
-   * it.
+   * Schedules a crash at the `count`-th mutating operation from now (1 is the next one). If that is
+   * a write, the fraction `writtenShare` (0 to 1) of its bytes is written; any other operation has
+   * no effect. Every later call throws until `kill` or `losePower`. Replaces a previously scheduled
+   * crash; a count of Infinity cancels it.
    */
   crashAt(count: number, writtenShare = 0): void {
     this.#faults.planCrash(count, writtenShare);
   }
 
-  /** Makes the operation `count` from now on, 1 being the next, throw without an effect. */
+  /** Makes the `count`-th operation from now (1 is the next one) fail; see FailureOptions. */
   failAt(count: number, options: FailureOptions = {}): void {
     this.#faults.planFailure(count, options);
   }
 
-  /** Sets how reliable syncs of files and folders are. */
+  /** Sets whether syncs of files and folders succeed, fail or silently do nothing. */
   set syncMode(mode: SyncMode) {
     this.#faults.syncMode = mode;
   }
 
-  /** Whether the planned crash has happened, and the process was not ended yet. */
+  /** Whether the scheduled crash has happened, and the process has not been ended yet. */
   get hasCrashed(): boolean {
     return this.#mount?.state === "crashed";
   }
 
-  /** The number of changing operations so far, of all processes. */
+  /** The number of mutating operations so far, across all processes. */
   get operations(): number {
     return this.#faults.operations;
   }
 
   /**
-   * Flips so many bits of durable data, each at another place, in files whose path contains
-   * `inFiles` (default: any), within their first `bytesOf` bytes (default: all). Returns the
-   * flipped bits, which are fewer if there is less data.
+   * Simulates bit rot: flips `bits` distinct bits of durable data, in files whose path contains
+   * `inFiles` (default: any file), within the first `getLimitBytes` bytes of each (default: all).
+   * Returns the flipped bits, which are fewer than requested if there is not enough data.
    */
   rot(
     random: RandomLike,
@@ -153,14 +157,14 @@ export class MemoryDisk {
         offset -= bytes;
         return false;
       });
-      assert(holder !== undefined, "the draw is below the size of all");
+      assert(holder !== undefined, "the random offset falls within one of the files");
       holder.file.flip(offset, draw % 8);
       rotten.push({ file: holder.name, offset, bit: draw % 8 });
     }
     return rotten;
   }
 
-  /** Flips one bit of a file; returns false where it has no durable data. */
+  /** Flips one bit of a file. Returns false if the file has no durable data at that offset. */
   flip(file: string, offset: number, bit: number): boolean {
     const holder = this.#names.entries().get(file);
     if (holder === undefined || offset >= holder.durableSizeBytes) return false;
@@ -177,8 +181,9 @@ export class MemoryDisk {
 }
 
 /**
- * Called when a sync or a non-blocking read begins, with the number of bytes to move. The operation
- * ends when `done` is called, at once or later; only then is synced data durable.
+ * Models I/O latency. Called when a sync or an asynchronous read starts, with the number of bytes
+ * to transfer. The operation completes when `done` is called, immediately or later; only then is
+ * synced data durable.
  */
 type Settle = (kind: "sync" | "read", bytes: number, done: () => void) => void;
 
@@ -309,13 +314,15 @@ class MemoryMount implements FileSystem {
     };
   }
 
-  /** Counts an operation; throws if it must fail. */
+  /** Counts an operation, and throws if a fault is scheduled for it. */
   step(operation: DiskOperation, filePath: string): void {
     const fault = this.parts.faults.next(operation);
     if (fault !== undefined) throw this.fail(fault, filePath);
   }
 
-  /** Returns the error of a failed operation, and ends the process if a crash is planned. */
+  /**
+   * Returns the error for an injected fault. If the fault is a crash, marks the process as crashed.
+   */
   fail(fault: DiskFault, filePath: string): Error {
     if (fault.kind === "crash") this.state = "crashed";
     return fault.kind === "crash" ? offError(filePath) : systemError(fault.code, filePath);
@@ -326,7 +333,7 @@ class MemoryMount implements FileSystem {
   }
 }
 
-/** The unit in which files grow that expect appends. */
+/** The preallocation unit for files that expect appends. */
 const ROOM_BYTES = 4096;
 
 class OpenFile implements File {
@@ -335,7 +342,7 @@ class OpenFile implements File {
   readonly #file: MemoryFile;
   readonly #isReadOnly: boolean;
   #isOpen = true;
-  /** The end of what was written, while appends are expected: the file has zeros behind it. */
+  /** The end of the written data while appends are expected. Preallocated zeros follow it. */
   #end: number | undefined;
   #areSynced = false;
 
@@ -352,7 +359,7 @@ class OpenFile implements File {
     return this.#file.read(buffer, offset, length, position);
   }
 
-  /** The bytes are those at the end of the read. */
+  /** Returns the data as it is when the read completes, not when it starts. */
   async read(
     buffer: Uint8Array,
     offset: number,
@@ -388,7 +395,7 @@ class OpenFile implements File {
     file.write(buffer, offset, length, position);
   }
 
-  /** Leaves zeros behind the end after a crash, as a real file does. */
+  /** Preallocates space, so that a crash leaves trailing zeros, as it does in a real file. */
   expectAppends(areExpected: boolean, areSynced = false): void {
     this.#admitWrite();
     this.#trim();
@@ -462,7 +469,9 @@ class OpenFile implements File {
     return systemError(fault?.code ?? "EIO", this.path);
   }
 
-  /** Completes when `settle` says so; never if the machine is off by then (I2, I3). */
+  /**
+   * Completes when the `settle` hook calls back, or never if the machine is off by then (I2, I3).
+   */
   #settled<T>(kind: "sync" | "read", bytes: number, complete: () => T): Promise<T> {
     const mount = this.#mount;
     return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
-// Plans the faults of a MemoryDisk while a process runs on it.
+// Schedules the faults that a MemoryDisk injects while a process runs on it.
 
-/** The operations that change the disk, and `read`, which does not. */
+/** The mutating disk operations, plus `read`. */
 export type DiskOperation =
   | "open"
   | "write"
@@ -15,24 +15,24 @@ export type DiskOperation =
 /**
  * - `honest`: synced data is durable.
  * - `failing`: every sync throws EIO, and its pages count as clean from then on.
- * - `lying`: every sync returns, but makes nothing durable.
+ * - `lying`: every sync succeeds, but makes nothing durable.
  */
 export type SyncMode = "honest" | "failing" | "lying";
 
-/** The fault of an operation. */
+/** A fault that is injected into one operation. */
 export interface DiskFault {
   readonly kind: "crash" | "failure";
   readonly code: string;
-  /** The share of its bytes that a failing write still writes, 0 to 1. */
+  /** The fraction (0 to 1) of its bytes that a failing write still writes. */
   readonly writtenShare: number;
 }
 
 export interface FailureOptions {
   /** The `code` of the error; default EIO. */
   readonly code?: string;
-  /** Counts only operations of this kind; default all that change the disk. */
+  /** Counts only operations of this kind. By default, all mutating operations count. */
   readonly only?: DiskOperation;
-  /** The share of its bytes that a failing write still writes, 0 to 1; default 0. */
+  /** The fraction (0 to 1) of its bytes that a failing write still writes. Defaults to 0. */
   readonly writtenShare?: number;
 }
 
@@ -43,26 +43,26 @@ interface PlannedFailure {
 }
 
 export class DiskFaults {
-  /** The number of changing operations so far, failed ones included. */
+  /** The number of mutating operations so far, including failed ones. */
   operations = 0;
   syncMode: SyncMode = "honest";
   #crashAt = Number.POSITIVE_INFINITY;
   #crash: DiskFault | undefined;
   #failures: PlannedFailure[] = [];
 
-  /** Makes the changing operation `count` from now on, 1 being the next, end the process. */
+  /** Schedules a crash at the `count`-th mutating operation from now (1 is the next one). */
   planCrash(count: number, writtenShare: number): void {
     this.#crashAt = this.operations + count;
     this.#crash = { kind: "crash", code: "EIO", writtenShare };
   }
 
-  /** Makes the operation `count` from now on, 1 being the next, fail. */
+  /** Schedules a failure of the `count`-th operation from now (1 is the next one). */
   planFailure(count: number, options: FailureOptions): void {
     const { code = "EIO", only, writtenShare = 0 } = options;
     this.#failures.push({ left: count, only, fault: { kind: "failure", code, writtenShare } });
   }
 
-  /** Cancels all plans. */
+  /** Cancels all scheduled faults. */
   clear(): void {
     this.#crashAt = Number.POSITIVE_INFINITY;
     this.#failures = [];
@@ -94,7 +94,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOSPC: "the disk is full",
 };
 
-/** Makes an error like those of the operating system. */
+/** Creates an error in the style of Node's system errors. */
 export function systemError(code: string, filePath: string, reason = REASONS[code]): Error {
   return Object.assign(new Error(`${code}: ${reason ?? "planned"}, '${filePath}'`), { code });
 }

@@ -1,31 +1,33 @@
-// One file of a MemoryDisk, independent of its names: its state in the kernel, and that on the
+// One file (inode) of a MemoryDisk: its state in the kernel's page cache, and its state on the
 // device.
 //
-// `bytes` is the state in the kernel. A version is the state at the start of a sync. It has only
-// the old size, and the old content of pages that were overwritten since. So appending costs no
-// extra memory, and the end of a sync only drops versions, however long the file is.
+// `#bytes` is the kernel's state. A version is the state at the start of a sync. It stores only the
+// old size, and the old content of pages that have been overwritten since. So appending costs no
+// extra memory, and completing a sync only drops versions, however long the file is.
 //
-// Steps of `losePower`, for each sector that has been changed since the oldest version:
-//  1. Choose the content on the device or in the kernel; rarely that at the start of an unfinished
-//     sync; or, where the file has grown, the content of a removed file.
-//  2. Choose a size that the file had since, or one that includes the last kept sector.
+// Steps of `losePower`:
+//  1. For each sector changed since the oldest version, keep either the device's or the kernel's
+//     content. Rarely, use the content at the start of an unfinished sync or, where the file has
+//     grown, the content of a removed file.
+//  2. Choose a size that the file has had since that version, or one that includes the last kept
+//     sector.
 //
 // Invariants:
-//  I1. There is at least one version, and the oldest is the state on the device, except for
-//      `#lost`.
+//  I1. There is at least one version, and the oldest is the state on the device, except for the
+//      pages in `#lost`.
 //  I2. The pages of a version are valid up to its size. A page that is in neither this version nor
 //      a later one has its current content.
-//  I3. The array has only zeros after the size.
+//  I3. The array contains only zeros after the file size.
 //  I4. Shared bytes (`#isShared`) are copied before the first write.
-//  I5. A page of `#lost` was in a sync that failed: only when it is written again does a later sync
-//      bring it to the device. `#lost` has what the device holds of it.
+//  I5. `#lost` holds the on-device content of the pages whose sync failed. A later sync only
+//      persists such a page if it has been written again.
 
 import assert from "node:assert";
 
 const PAGE_BYTES = 4096;
 /** The unit in which the device writes. */
 const SECTOR_BYTES = 512;
-/** One in this many unsynced sectors gets an older or foreign content. */
+/** One in this many unsynced sectors gets an intermediate version or a removed file's data. */
 const OLDER_ONE_IN = 32;
 
 /** A seeded random number generator. */
@@ -48,11 +50,11 @@ export class MemoryFile {
   sizeBytes: number;
   /** I1: versions, oldest first; a sync makes the last one durable. */
   #versions: Version[];
-  /** The number of the oldest version, counted from the start. */
+  /** The number of the oldest version. Versions are numbered from the creation of the file. */
   #firstVersion = 0;
   /** I5: the content on the device, by page number. */
   readonly #lost = new Map<number, Uint8Array>();
-  /** The size on the device after a failed sync that was to change it. */
+  /** The size on the device after a failed sync that should have changed it. */
   #lostSizeBytes: number | undefined;
   /** Bytes written since the last sync began. */
   unsyncedBytes = 0;
@@ -123,7 +125,7 @@ export class MemoryFile {
     if (count === 0) return;
     this.#versions.splice(0, count);
     this.#firstVersion = version;
-    assert(this.#versions.length > 0, "I1: there is a version");
+    assert(this.#versions.length > 0, "I1: a file has at least one version");
   }
 
   /**
@@ -141,7 +143,7 @@ export class MemoryFile {
     this.#lostSizeBytes = sizeBytes;
   }
 
-  /** Loses the power. Without `random` only durable data is left. */
+  /** Simulates a power failure. Without `random`, only durable data survives. */
   losePower(random?: RandomLike, stale: Uint8Array = NO_BYTES): void {
     const pages = [
       ...new Set([...this.#changedPages(this.#versions.length), ...this.#lost.keys()]),
@@ -166,7 +168,7 @@ export class MemoryFile {
 
   /** Flips a bit of durable data; the kernel's copy, if separate, stays intact. */
   flip(position: number, bit: number): void {
-    assert(position < this.durableSizeBytes, "a bit at rest is one on the device");
+    assert(position < this.durableSizeBytes, "only durable data can have a bit flipped");
     this.#own(position + 1);
     const page = Math.floor(position / PAGE_BYTES);
     const old = this.#lost.get(page) ?? this.#oldPage(0, page);
@@ -184,7 +186,7 @@ export class MemoryFile {
     this.unsyncedBytes = 0;
   }
 
-  /** Keeps the old bytes from `start` to `end`, which are about to change (I2). */
+  /** Saves the old bytes from `start` to `end`, which are about to change (I2). */
   #keepOld(start: number, end: number): void {
     const version = this.#versions[this.#versions.length - 1]!;
     const limit = Math.min(end, version.sizeBytes);
@@ -222,7 +224,7 @@ export class MemoryFile {
     return undefined;
   }
 
-  /** Returns a copy of the page in the version at this index, no longer than the file was then. */
+  /** Returns a copy of the page in the version at this index, limited to that version's size. */
   #pageAt(index: number, page: number): Uint8Array {
     if (index === 0) {
       const lost = this.#lost.get(page);
@@ -237,9 +239,11 @@ export class MemoryFile {
       : copyOf(old, 0, Math.min(length, old.length));
   }
 
-  /** Does step 1 in place. Returns the end of the last sector with the content of the kernel. */
+  /**
+   * Performs step 1 in place. Returns the end of the last sector that keeps the kernel's content.
+   */
   #mix(pages: readonly number[], random: RandomLike | undefined, stale: Uint8Array): number {
-    // Some losses take little, some nearly everything, and some all from one place on.
+    // Vary the severity: a failure may lose little, nearly everything, or all after some point.
     const keptOfFour = random === undefined ? 0 : random.nextBelow(5);
     const sectors = pages.length * (PAGE_BYTES / SECTOR_BYTES);
     let left = random?.nextBelow(4) === 0 ? random.nextBelow(sectors + 1) : sectors;
@@ -255,7 +259,7 @@ export class MemoryFile {
         const isReached = left-- > 0;
         const isKept = isReached && random !== undefined && random.nextBelow(4) < keptOfFour;
         const isOlder = isReached && random !== undefined && random.nextBelow(OLDER_ONE_IN) === 0;
-        // A block that was cut off was not written: it is as it was, if it is still in the file.
+        // A truncated block was not written, so it has its old content if the truncation is lost.
         if (position >= kernelBytes) this.#putSector(durable, at, position);
         else if (isOlder && between !== undefined) this.#putSector(between, at, position);
         else if (isOlder && position >= durableBytes) this.#putSector(stale, position, position);
@@ -275,7 +279,7 @@ export class MemoryFile {
     this.#bytes.set(source.subarray(from, room), position);
   }
 
-  /** Makes room for so many bytes, in an array that is not shared (I4). */
+  /** Ensures that the array is not shared (I4), and can hold `sizeBytes`. */
   #own(sizeBytes: number): void {
     if (!this.#isShared && sizeBytes <= this.#bytes.length) return;
     const isGrowing = sizeBytes > this.#bytes.length && !this.#isShared;

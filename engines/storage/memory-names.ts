@@ -1,10 +1,11 @@
-// The file names of a MemoryDisk: those in the kernel, and those on the device.
+// The directory entries of a MemoryDisk: the kernel's view, and the state on the device.
 //
-// Steps of `losePower`, for each change that is not on the device, in the order of the changes:
-//  1. It is lost if an earlier change of one of its names, or of a folder above them, was lost,
-//     since a journal keeps their order.
-//  2. Otherwise it is lost at random. A rename is one change: its file has the old name or the new
-// one. Then the content of every lost folder is lost as well, even if it was durable.
+// Steps of `losePower`, for each change that is not on the device yet, in order:
+//  1. The change is lost if an earlier change to one of its names, or to a folder above them, was
+//     lost, because a journal preserves their order.
+//  2. Otherwise it is lost at random. A rename is a single change: the file keeps either the old
+//     name or the new one.
+// Finally, the content of every lost folder is lost as well, even if it was durable.
 //
 // Invariants:
 //  I1. The kernel's names are the device's with all pending changes applied, in order.
@@ -43,7 +44,7 @@ export class MemoryNames {
     }
     this.#live.set(filePath, file);
     this.#durable.set(filePath, file);
-    this.#list(filePath);
+    this.#addToFolder(filePath);
   }
 
   file(filePath: string): MemoryFile | undefined {
@@ -63,7 +64,7 @@ export class MemoryNames {
     return this.#live;
   }
 
-  /** Returns the size of all files that have names. */
+  /** Returns the total size of all files that have not been removed. */
   usedBytes(): number {
     let used = 0;
     for (const file of this.#live.values()) used += file.sizeBytes;
@@ -75,14 +76,14 @@ export class MemoryNames {
     if (this.#folders.has(dir)) return false;
     if (this.#live.has(dir)) throw systemError("EEXIST", dir);
     this.makeFolder(path.dirname(dir));
-    this.#list(dir);
+    this.#addToFolder(dir);
     this.#folders.set(dir, new Set());
     this.#pending.push({ from: undefined, to: dir, file: undefined });
     return true;
   }
 
   create(filePath: string, file: MemoryFile): void {
-    assert(!this.#live.has(filePath), "a name means one file");
+    assert(!this.#live.has(filePath), "a file is only created under an unused name");
     this.#change({ from: undefined, to: filePath, file });
   }
 
@@ -90,7 +91,7 @@ export class MemoryNames {
   rename(from: string, to: string): void {
     if (from === to) return;
     const file = this.#live.get(from);
-    assert(file !== undefined, "what is renamed is there");
+    assert(file !== undefined, "the source of a rename exists");
     this.#change({ from, to, file });
   }
 
@@ -101,8 +102,8 @@ export class MemoryNames {
   }
 
   /**
-   * Makes the changes of names in the folder durable, and those on which they depend. The creation
-   * of the folder itself is not included, since it is a name in its parent.
+   * Makes the folder's pending entry changes durable, along with the changes that they depend on.
+   * This excludes the creation of the folder itself, which is an entry in its parent.
    */
   sync(dir: string): void {
     const isHere = (name: string | undefined) => name !== undefined && path.dirname(name) === dir;
@@ -119,7 +120,7 @@ export class MemoryNames {
     this.#pending = this.#pending.filter((change) => !synced.has(change));
   }
 
-  /** Loses the power. Without `random` only durable names are left. */
+  /** Simulates a power failure. Without `random`, only durable names survive. */
   losePower(random?: RandomLike): void {
     const keptOfFour = random === undefined ? 0 : random.nextBelow(5);
     const lost = new Set<string>();
@@ -144,14 +145,14 @@ export class MemoryNames {
       if (!this.#folders.has(path.dirname(dir))) this.#durableFolders.delete(dir);
       else if (dir !== ROOT) {
         this.#folders.set(dir, new Set());
-        this.#list(dir);
+        this.#addToFolder(dir);
       }
     }
     for (const [name, file] of this.#durable) {
       if (!this.#folders.has(path.dirname(name))) this.#durable.delete(name);
       else {
         this.#live.set(name, file);
-        this.#list(name);
+        this.#addToFolder(name);
       }
     }
   }
@@ -170,24 +171,27 @@ export class MemoryNames {
     if (freed !== undefined && freed.sizeBytes > 0) this.freed = freed.share();
     apply(this.#live, change, file);
     this.#pending.push(change);
-    if (from !== undefined) this.#unlist(from);
-    if (to !== undefined) this.#list(to);
+    if (from !== undefined) this.#removeFromFolder(from);
+    if (to !== undefined) this.#addToFolder(to);
   }
 
-  #list(name: string): void {
+  #addToFolder(name: string): void {
     const folder = this.#folders.get(path.dirname(name));
-    assert(folder !== undefined, "I3: what has a name is in a folder");
+    assert(folder !== undefined, "I3: the parent folder of an entry exists");
     folder.add(path.basename(name));
   }
 
-  #unlist(filePath: string): void {
+  #removeFromFolder(filePath: string): void {
     this.#folders.get(path.dirname(filePath))?.delete(path.basename(filePath));
   }
 }
 
 function apply(names: Map<string, MemoryFile>, { from, to }: NameChange, file: MemoryFile): void {
   if (from !== undefined) {
-    assert(names.get(from) === file, "I1: what a change rests on was done before it");
+    assert(
+      names.get(from) === file,
+      "I1: the source of a change exists when the change is applied",
+    );
     names.delete(from);
   }
   if (to !== undefined) names.set(to, file);

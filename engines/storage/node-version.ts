@@ -1,15 +1,17 @@
-// Checks the version of Node, since installers may ignore that in package.json.
+// Checks the Node version, because installers may ignore the `engines` field of package.json.
 
 const NEEDED = 24;
 
-/** Returns what is wrong with a version such as "18.19.1", or undefined. */
+/** Returns an error message if a version such as "18.19.1" is too old, and otherwise undefined. */
 export function nodeProblem(version: string): string | undefined {
   if (Number.parseInt(version, 10) >= NEEDED) return undefined;
   return needsNode(version);
 }
 
-/** Returns a text with the required version, and how to get it. */
+/** Returns a message with the required version and how to get it. The caller adds the subject. */
 export function needsNode(version: string): string {
-  const cure = "install one, put it on the PATH, or use `npx node` if your project has one";
-  return `needs Node ${NEEDED} or newer, and this is ${version}; ${cure}`;
+  const cure =
+    "install a newer version and put it on the PATH, or use `npx " +
+    "node` if your project includes one";
+  return `requires Node ${NEEDED} or newer, found ${version}; ${cure}`;
 }

@@ -1,12 +1,13 @@
 // The ids of an index in the order of their keys, in a list of leaves with at most LEAF_MAX ids.
 //
-// The first scan builds it by sorting, and insertions maintain it from then on, so a store without
-// scans pays nothing. Ids are never removed: scans skip deleted keys by their words, until the
-// index is rebuilt.
+// The first scan builds it by sorting, and insertions maintain it from then on, so a store that is
+// never scanned has no overhead. Ids are never removed: scans skip the entries of deleted keys
+// until the index is rebuilt.
 //
 // Invariants:
 //  I1. Keys ascend strictly within a leaf and from leaf to leaf; no leaf stays empty.
-//  I2. `changes` grows with every insertion, so that a cursor knows when its place has moved.
+//  I2. `changes` grows with every insertion, so that a cursor can detect that its position is
+//      stale.
 
 import assert from "node:assert";
 import type { KeySource } from "./keys.ts";
@@ -14,7 +15,7 @@ import { sortIdsByKey } from "./sort-keys.ts";
 
 const LEAF_MAX = 512;
 const LEAF_FILL = 384;
-/** A neighbour with less room than this takes over no ids. */
+/** A full leaf only moves ids to a neighbour that has at least this many free slots. */
 const LEAF_SPARE_MIN = 64;
 
 interface Leaf {
@@ -22,7 +23,7 @@ interface Leaf {
   count: number;
 }
 
-/** A position between two ids; those before it sort before the bound. */
+/** A position between two ids: before index `at` of the leaf with index `leaf`. */
 export interface OrderedPosition {
   leaf: number;
   at: number;
@@ -104,7 +105,10 @@ export class OrderedIndex {
     return { leaf: low, at: from };
   }
 
-  /** Returns the first leaf whose last key is >= `key`, or > `key` with `after`, else the count. */
+  /**
+   * Returns the index of the first leaf whose last key is >= `key` (> `key` with `after`), or the
+   * number of leaves if there is none.
+   */
   #leafOf(key: Uint8Array, after: boolean): number {
     let low = 0;
     let high = this.#leaves.length;
@@ -135,7 +139,7 @@ export class OrderedIndex {
   forward(place: OrderedPosition): number {
     const leaf = this.#leaves[place.leaf];
     if (leaf === undefined) return 0;
-    assert(place.at < leaf.count, "I1: a place is inside a leaf");
+    assert(place.at < leaf.count, "I1: a position is inside its leaf");
     const id = leaf.ids[place.at]!;
     if (++place.at === leaf.count) {
       place.leaf++;
@@ -155,9 +159,9 @@ export class OrderedIndex {
   }
 
   /**
-   * Makes room in a full leaf: it moves ids to its right neighbour, for half of the room there, or
-   * splits in two. So most leaves are at least two thirds full (as in a B*-tree; Comer, Computing
-   * Surveys 1979).
+   * Frees space in a full leaf, either by moving ids into half of the right neighbour's free slots,
+   * or by splitting the leaf in two. So most leaves are at least two thirds full (as in a B*-tree;
+   * Comer, Computing Surveys 1979).
    */
   #makeRoom(at: number): void {
     const leaf = this.#leaves[at]!;

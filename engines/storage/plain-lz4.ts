@@ -1,11 +1,11 @@
 // Decompresses a block of LZ4 (github.com/lz4/lz4, doc/lz4_Block_format.md) in JavaScript, where
 // the decoder in WebAssembly cannot be used (lz4.ts).
 
-/** A shorter range is copied faster by a loop than by a call of the runtime. */
+/** For shorter ranges, a loop is faster than a call into the runtime. */
 const CALL_BYTES_MIN = 40;
 const MATCH_BYTES_MIN = 4;
 
-/** Decodes `packed` from `start` on. Returns whether it is valid, and fills `block` exactly. */
+/** Decodes `packed` from `start` on. Returns true if it is valid and fills `block` exactly. */
 export function decodeLz4(packed: Uint8Array, start: number, block: Uint8Array): boolean {
   const end = packed.length;
   let from = start;
@@ -31,7 +31,7 @@ export function decodeLz4(packed: Uint8Array, start: number, block: Uint8Array):
     }
     length += MATCH_BYTES_MIN;
     if (offset === 0 || offset > to || to + length > block.length) return false;
-    // A match may overlap its own output, which only a copy byte by byte repeats.
+    // A match may overlap its own output. Only a byte-by-byte copy then repeats the pattern.
     if (length >= CALL_BYTES_MIN && offset >= length) {
       block.copyWithin(to, to - offset, to - offset + length);
     } else for (let i = to; i < to + length; i++) block[i] = block[i - offset]!;

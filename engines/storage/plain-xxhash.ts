@@ -1,5 +1,5 @@
 // XXH32 and XXH64 (Y. Collet, xxHash specification) in JavaScript, for threads without WebAssembly
-// (wasm.ts). It has the interface of the binary of xxhash-wasm: arguments are offsets in `mem`.
+// (wasm.ts). It has the same interface as the xxhash-wasm binary: arguments are offsets in `mem`.
 
 export interface XxhashBinary {
   readonly mem: { readonly buffer: ArrayBuffer; grow(pages: number): void };
@@ -13,10 +13,10 @@ export interface XxhashBinary {
 const PAGE_BYTES = 65_536;
 let memory = new DataView(new ArrayBuffer(0));
 
-// The state of XXH32 is four accumulators, and then these fields.
+// The XXH32 state consists of four accumulators, followed by fields at these byte offsets.
 const [LENGTH_AT, HAS_STRIPE_AT, PENDING_AT] = [16, 20, 32];
 const STRIPE_BYTES = 16;
-/** The accumulators of the running call. */
+/** The accumulators of the current call. */
 const lanes = new Int32Array(4);
 
 const P1 = 0x9e3779b1 | 0;

@@ -1,4 +1,4 @@
-// Refuses Windows. Durability depends on syncing folders, which fails there with EPERM
+// Rejects Windows. Durability depends on syncing folders, which fails there with EPERM
 // (https://github.com/nodejs/node/issues/3879), and measurements need /bin/sh and POSIX signals.
 // This file imports nothing, so that the command line can load it in any version of Node.
 

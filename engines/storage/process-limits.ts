@@ -3,10 +3,10 @@
 import fs from "node:fs";
 import { isMainThread } from "node:worker_threads";
 
-/** The shares of `ulimit -n` for the file cache of the main thread, and of each other thread. */
+/** The fraction of `ulimit -n` for the file cache of the main thread, and of each worker thread. */
 const MAIN_THREAD_SHARE = 1 / 4;
 const WORKER_SHARE = 1 / 16;
-/** Assumed where the limit cannot be read. */
+/** The open file limit to assume if it cannot be read. */
 const OPEN_FILES_DEFAULT = 1024;
 
 let openFilesMax: number | undefined;
@@ -29,7 +29,9 @@ export function freeAddressSpaceBytes(): number {
   return limitBytes - 1024 * Number(readField("/proc/self/status", "VmSize:") ?? 0);
 }
 
-/** Returns a soft limit from /proc/self/limits (proc_pid_limits(5)); undefined without that. */
+/**
+ * Returns a soft limit from /proc/self/limits (proc_pid_limits(5)), or undefined if unavailable.
+ */
 function readLimit(name: string): number | undefined {
   return parseLimit(readField("/proc/self/limits", name));
 }

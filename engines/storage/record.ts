@@ -1,19 +1,19 @@
-// The record format of all engines with a log. This file also has the limits of keys and values,
-// the checksum that reveals damage, and the hash by which an index finds a key.
+// The record format of all engines with a log. This file also defines the size limits of keys and
+// values, the record checksum, and the key hash that the index uses.
 //
 //   record   := checksum: u32      XXH32 of the rest, padding included, seeded with file and offset
 //               kind: u8           1 put, 2 delete, 3 sync mark
-//               flags: u8          bit 0: the batch goes on in the next record
-//               keyLength: u16
+//               flags: u8          bit 0: the batch continues in the next record keyLength: u16
 //               valueLength: u32
 //               sequence: u64      low word first; counts the writes of the store from 1
 //               key, value, zeros to a multiple of 4
 //
 // All numbers are little-endian. A record starts at a multiple of 4. The seed binds a record to its
-// place, so a misplaced block or a renamed file does not verify.
+// file and offset, so a misplaced block or a renamed file fails verification.
 //
 // A sync mark's sequence field holds an offset: a sync that covered the file up to there had
-// returned before the mark was written.
+// completed before the mark was written. To "seal" a record means to compute and store its
+// checksum.
 
 import assert from "node:assert";
 import { endianness } from "node:os";
@@ -24,7 +24,7 @@ import type { File } from "./filesystem.ts";
 import { hash32, RunningHash32 } from "./xxhash.ts";
 
 export const RECORD_HEADER_BYTES = 20;
-/** Up to this many words a loop is faster than a view and a native copy. */
+/** Up to this many 32-bit words, a loop is faster than creating a view and copying natively. */
 const LOOP_WORDS_MAX = 64;
 
 export const RecordKind = { put: 1, delete: 2, syncMark: 3 } as const;
@@ -33,11 +33,11 @@ export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 /** Set on every record of a batch but the last. */
 export const FLAG_BATCH_CONTINUES = 1;
 
-/** The bytes and words of one buffer, for writing and reading records. */
+/** Byte and 32-bit word views of one buffer, for writing and reading records. */
 export interface RecordBuffer {
   readonly bytes: Uint8Array;
   readonly words: Uint32Array;
-  /** The memory of both: a view of it costs a third of what `subarray` does. */
+  /** The underlying buffer. Creating a view from it takes a third of the time of `subarray`. */
   readonly memory: ArrayBufferLike;
 }
 
@@ -46,7 +46,7 @@ export function newRecordBuffer(sizeBytes: number): RecordBuffer {
   return viewRecordBuffer(new ArrayBuffer((sizeBytes + 3) & ~3));
 }
 
-/** Returns such a buffer in memory that other threads can read. */
+/** Returns a zeroed buffer in shared memory. */
 export function newSharedRecordBuffer(sizeBytes: number): RecordBuffer {
   return viewRecordBuffer(new SharedArrayBuffer((sizeBytes + 3) & ~3));
 }
@@ -55,14 +55,14 @@ export function viewRecordBuffer(memory: ArrayBufferLike): RecordBuffer {
   return { words: new Uint32Array(memory), bytes: new Uint8Array(memory), memory };
 }
 
-/** A copy in memory that other threads can read too. */
+/** Returns a copy of the array in shared memory. */
 export function toShared(words: Uint32Array): Uint32Array {
   const shared = new Uint32Array(new SharedArrayBuffer(words.byteLength));
   shared.set(words);
   return shared;
 }
 
-/** Returns the buffer itself if other threads can read it, and else a copy that they can. */
+/** Returns the buffer itself if it is in shared memory, and otherwise a shared copy. */
 export function toSharedBuffer(buffer: RecordBuffer): RecordBuffer {
   if (buffer.words.buffer instanceof SharedArrayBuffer) return buffer;
   const shared = newSharedRecordBuffer(buffer.bytes.length);
@@ -83,7 +83,7 @@ export function placeSeed(fileId: number, offset: number): number {
 
 /**
  * Encodes a record at `at` (a multiple of 4) of the buffer, for `offset` of file `fileId`. Returns
- * its size. The buffer must have room for `recordBytes`.
+ * its size. The buffer must have space for `recordBytes`.
  */
 export function encodeRecord(
   buffer: RecordBuffer,
@@ -115,7 +115,7 @@ export function encodeUnsealed(
   const valueLength = value.length;
   const length = recordBytes(keyLength, valueLength);
   const word = at >>> 2;
-  // The padding comes first: in a record without key and value the last word belongs to the header.
+  // Zero the padding first: with an empty key and value, the last word belongs to the header.
   words[word + (length >>> 2) - 1] = 0;
   words[word + 1] = kind | (flags << 8) | (keyLength << 16);
   words[word + 2] = valueLength;
@@ -133,8 +133,8 @@ export function encodeUnsealed(
 }
 
 /**
- * The same for a key and a value that lie back to back at `start` of another buffer, a multiple of
- * 4, and so are copied word by word.
+ * Like `encodeUnsealed`, for a key and value that are contiguous at `start` of another buffer.
+ * `start` is a multiple of 4, so they can be copied word by word.
  */
 export function encodePacked(
   { words }: RecordBuffer,
@@ -165,7 +165,7 @@ export function encodePacked(
   return recordBytes(keyLength, valueLength);
 }
 
-/** Adds the checksum to the record of `length` bytes at `at`, for its place in the file. */
+/** Stores the checksum of the `length`-byte record at `at`, seeded with its file id and offset. */
 export function sealRecord(
   { words }: RecordBuffer,
   at: number,
@@ -177,7 +177,7 @@ export function sealRecord(
   words[word] = checksumWords(words, word + 1, (length >>> 2) - 1, placeSeed(fileId, offset));
 }
 
-/** Gives the unsealed record at `at` another value of the same length, and another sequence. */
+/** Replaces the value (same length) and sequence number of the unsealed record at `at`. */
 export function replaceUnsealed(
   { bytes, words }: RecordBuffer,
   at: number,
@@ -191,8 +191,8 @@ export function replaceUnsealed(
 }
 
 /**
- * Seals all records of the buffer from `from` to `to`. Those from `chainFrom` on become one unit,
- * which a scan accepts or drops as a whole. `base` is the file offset of the buffer's start.
+ * Seals all records of the buffer from `from` to `to`. Those from `chainFrom` on become one batch,
+ * which recovery accepts or drops atomically. `base` is the file offset of the buffer's start.
  */
 export function sealRecords(
   buffer: RecordBuffer,
@@ -255,8 +255,8 @@ const FLAGS_MASK = 0xff00;
 
 /**
  * Copies the `length` bytes of the verified record at `fromAt` to `toAt`, for `offset` of file
- * `fileId`. Hot: a merge does little else. The checksum is computed anew, since it is bound to the
- * place, and the batch flag is cleared.
+ * `fileId`. This is the hot path of a merge. The checksum is recomputed, since it depends on the
+ * location, and the batch flag is cleared.
  */
 export function relocateRecord(
   from: RecordBuffer,
@@ -281,8 +281,8 @@ export function relocateRecord(
 }
 
 // Records are read into chunks of 64 KiB, and values are returned as views of them. So a read
-// neither copies a value nor allocates memory for it alone. The downside is that a value keeps its
-// whole chunk in memory, so callers that keep many values should copy them.
+// neither copies a value nor needs its own allocation. The downside is that a value keeps its
+// entire chunk in memory, so callers that keep many values should copy them.
 //
 // Invariants:
 //  I1. Returned bytes are never written again, since they belong to the caller.
@@ -302,18 +302,18 @@ export class ReadPool {
   /** Allocates `length` bytes; returns their offset in `buffer`, a multiple of 4. */
   take(length: number): number {
     if (this.#next + length > this.#buffer.bytes.length) {
-      // What is returned is overwritten first, so that it need not be cleared.
+      // The buffer need not be zeroed, because every byte is overwritten before it is returned.
       const sizeBytes = Math.max(POOL_BYTES, (length + 3) & ~3);
       this.#buffer = viewRecordBuffer(Buffer.allocUnsafeSlow(sizeBytes).buffer);
       this.#next = 0;
     }
     const at = this.#next;
     this.#next = (at + length + 3) & ~3;
-    assert((at & 3) === 0, "I1: a place in the pool is used once");
+    assert((at & 3) === 0, "I1: pool allocations are aligned to 4 bytes");
     return at;
   }
 
-  /** Copies `length` bytes. */
+  /** Copies `length` bytes into the pool, and returns a view of the copy. */
   copy(from: Uint8Array, start: number, length: number): Uint8Array {
     const at = this.take(length);
     const { bytes, memory } = this.#buffer;
@@ -346,9 +346,9 @@ export class ReadPool {
   }
 }
 
-// All engines that write a log have the same capabilities, and the same limits of keys and values.
+// All engines that write a log have the same capabilities, and the same key and value size limits.
 
-/** The longest value that these engines take, in bytes, inclusive. */
+/** The maximum value size that these engines accept, in bytes, inclusive. */
 export const LOGGED_VALUE_BYTES_MAX = 64 * 1024 * 1024;
 
 export const LOGGED_CAPABILITIES: Capabilities = {
@@ -380,7 +380,7 @@ export function logBufferBytes(cacheBytes: number): number {
 
 /** Throws ENGINE_TYPE for a key or value that is not bytes, and ENGINE_LIMIT if it is too long. */
 export function checkLimits(key: Uint8Array, value: Uint8Array): void {
-  // Every get and put comes here, so the usual case makes no call.
+  // This runs for every get and put, so the common case avoids function calls.
   if (!(key instanceof Uint8Array && value instanceof Uint8Array)) {
     checkBytes("key", key);
     checkBytes("value", value);
@@ -388,22 +388,23 @@ export function checkLimits(key: Uint8Array, value: Uint8Array): void {
   if (key.length > KEY_BYTES_MAX) {
     throw new EngineError(
       "ENGINE_LIMIT",
-      `a key of ${key.length} bytes is longer than ${KEY_BYTES_MAX}`,
+      `a key must be at most ${KEY_BYTES_MAX} bytes, got ${key.length}`,
     );
   }
   if (value.length > LOGGED_VALUE_BYTES_MAX) {
     throw new EngineError(
       "ENGINE_LIMIT",
-      `a value of ${value.length} bytes is longer than ${LOGGED_VALUE_BYTES_MAX}`,
+      `a value must be at most ${LOGGED_VALUE_BYTES_MAX} bytes, got ${value.length}`,
     );
   }
 }
 
-// The checksum is XXH32 (Y. Collet, xxHash specification, "XXH32 algorithm"), mostly over whole
+// The checksum is XXH32 (Y. Collet, xxHash specification, "XXH32 algorithm"), mostly over aligned
 // 32-bit words.
 //
-// Short runs are hashed here in plain JavaScript, since the call into WebAssembly, with the view
-// that it needs, costs more than the hash; long ones there (xxhash.ts). Both give the same number.
+// Short inputs are hashed here in plain JavaScript, because calling WebAssembly and creating the
+// view that it needs cost more than the hash. Long inputs are hashed in WebAssembly (xxhash.ts).
+// Both give the same result.
 
 export const PRIME_1 = 0x9e3779b1 | 0;
 export const PRIME_2 = 0x85ebca77 | 0;
@@ -411,11 +412,11 @@ export const PRIME_3 = 0xc2b2ae3d | 0;
 export const PRIME_4 = 0x27d4eb2f | 0;
 export const PRIME_5 = 0x165667b1 | 0;
 
-/** From this many words on WebAssembly is faster, despite the view and the copy. */
+/** From this many words on, WebAssembly is faster despite the cost of the view and the copy. */
 const WASM_WORDS_MIN = 192;
 const PIECE_BYTES = 64 * 1024;
 
-assert(endianness() === "LE", "the on-disk formats are little-endian, and so must the machine be");
+assert(endianness() === "LE", "the on-disk formats require a little-endian machine");
 
 /** Returns XXH32 of words[start .. start + count), 0 to 2^32 - 1. */
 export function checksumWords(
@@ -434,7 +435,7 @@ export function checksumBytes(bytes: Uint8Array, seed: number): number {
   return hash32(bytes, seed);
 }
 
-/** Returns XXH32 of `file[from..to)`, read in chunks; undefined if the file ends before. */
+/** Returns XXH32 of `file[from..to)`, read in chunks; undefined if the file is too short. */
 export function checksumFile(
   file: File,
   from: number,
@@ -526,14 +527,14 @@ function mix(hash: number, word: number): number {
 
 // Copies ranges of bytes between arrays, without a view for each.
 
-/** A shorter range is copied faster by a loop than by a call of the runtime. */
+/** For shorter ranges, a loop is faster than a call into the runtime. */
 const CALL_BYTES_MIN = 40;
 
-/** It takes any Uint8Array (`copyImpl` in lib/buffer.js of Node). */
+/** `Buffer.prototype.copy` accepts any Uint8Array (`copyImpl` in Node's lib/buffer.js). */
 const copyOf: (this: Uint8Array, to: Uint8Array, at: number, start: number, end: number) => number =
   Buffer.prototype.copy;
 
-/** Copies `length` bytes from `start` on to `to[at]`. */
+/** Copies `length` bytes from `from[start]` to `to[at]`. */
 export function copyBytes(
   from: Uint8Array,
   start: number,

@@ -1,11 +1,11 @@
-// Writes the files that people name and keep: reports, settings, certificates.
+// Writes user-facing files: reports, settings and certificates.
 //
-//  1. A file that has this content already is not touched.
-//  2. All else is written beside the file and renamed. After a full disk or a crash, the file has
-//     either the old content or the new one.
-//  3. A folder may take no other files, and a file may be mounted alone, as into a container. Then
-//     it is written in place, since there is no other way.
-//  4. Links, modes and owners stay as they are.
+//  1. A file that already has the new content is not touched.
+//  2. Otherwise the content is written to a temporary file in the same folder, which is then
+//     renamed. After a full disk or a crash, the file has either the old content or the new one.
+//  3. If the folder is not writable, or the file is a mount point (as in a container), renaming is
+//     impossible, and the file is overwritten in place.
+//  4. Symbolic links, permissions and ownership are preserved.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -14,17 +14,18 @@ import type { FileSystem } from "./filesystem.ts";
 import { replaceFile } from "./folder.ts";
 import { nodeFileSystem } from "./machine.ts";
 
-/** Errors of rename(2) and open(2) that tell of rule 3. */
+/** The errors of rename(2) and open(2) that trigger the in-place write (rule 3 above). */
 const IN_PLACE_ONLY = ["EACCES", "EPERM", "EROFS", "EBUSY"];
 
-/** Leaves room for the end of a temporary name within the 255 bytes that a name may have. */
+/** Truncating names to this length keeps a temporary name and its suffix within 255 bytes. */
 const NAME_LENGTH = 50;
 
 /**
- * Writes a file in UTF-8, or replaces it durably. What is no regular file, such as a pipe or a
- * terminal, gets the text as it is.
+ * Writes a file (text as UTF-8), or replaces it durably. A target that is not a regular file, such
+ * as a pipe or a terminal, is written to directly.
  *
- * @param mode the rights of the file; the default is those that it has, or of any new file.
+ * @param mode the file's permissions. By default an existing file keeps its permissions, and a new
+ *        file gets the usual ones.
  * @throws EngineError ENGINE_NO_SPACE or ENGINE_IO; the file then has its old content.
  */
 export function saveFile(file: string, text: string | Buffer, mode?: number): void {
@@ -32,15 +33,15 @@ export function saveFile(file: string, text: string | Buffer, mode?: number): vo
 }
 
 /**
- * Writes a file that can be made again from others, without waiting for the device. An older one is
- * replaced whole or not at all, also by the death of the process. Where there is none, nothing can
- * be lost: the file is written in place, which takes a fraction of the time.
+ * Writes a file that can be regenerated from other files, without syncing it. An existing file is
+ * replaced atomically, even if the process dies. A new file has no content to lose, so it is
+ * written in place, which is much faster.
  *
- * After a loss of power we rely on ext4's `auto_da_alloc`, which is on by default: it writes the
- * content before a rename that replaces a file, so that either content is there. A file that is new
- * may be empty then.
+ * For power failures we rely on ext4's `auto_da_alloc`, which is on by default: it flushes the
+ * content before a rename that replaces a file, so either the old or the new content survives. A
+ * new file may be empty after a power failure.
  *
- * @throws EngineError as `saveFile`.
+ * @throws EngineError like `saveFile`.
  */
 export function saveDerivedFile(file: string, text: string | Buffer): void {
   save(file, text, undefined, false);
@@ -61,7 +62,7 @@ function save(file: string, text: string | Buffer, mode: number | undefined, syn
     const bytes = typeof text === "string" ? Buffer.from(text) : text;
     if (found !== undefined) {
       if (found.size === bytes.length && fs.readFileSync(target).equals(bytes)) return;
-      // A rename would also replace a file that may not be written.
+      // Check write permission first, because a rename would replace even a read-only file.
       fs.closeSync(fs.openSync(target, "r+"));
     }
     try {
@@ -75,7 +76,7 @@ function save(file: string, text: string | Buffer, mode: number | undefined, syn
   }
 }
 
-/** Leaves no half of a file when it fails. */
+/** Writes a new file, and removes the partial file on failure. */
 function writeNew(file: string, text: string | Buffer): void {
   try {
     fs.writeFileSync(file, text);
@@ -85,16 +86,19 @@ function writeNew(file: string, text: string | Buffer): void {
   }
 }
 
-/** The code that the system gave, also where the error was wrapped. */
+/** Returns the system error code, unwrapping nested causes. */
 function codeOf(error: unknown): string {
   const { code = "", cause } = error as NodeJS.ErrnoException;
   return cause === undefined ? code : codeOf(cause);
 }
 
-/** Follows links to the file, which may not exist yet. Undefined for an open file. */
+/**
+ * Resolves symbolic links to the file, which may not exist yet. Returns undefined if the path
+ * refers to an open file descriptor.
+ */
 function targetOf(file: string): string | undefined {
   const named = path.join(fs.realpathSync(path.dirname(file)), path.basename(file));
-  // /dev/stdout leads here. Its reader would not see another file that takes the name of this one.
+  // /dev/stdout resolves to such a path. The descriptor's reader would not see a replacement.
   if (/^\/(?:proc|dev\/fd)\//.test(named)) return undefined;
   const isLink = fs.lstatSync(named, { throwIfNoEntry: false })?.isSymbolicLink() === true;
   return isLink ? targetOf(path.resolve(path.dirname(named), fs.readlinkSync(named))) : named;
@@ -118,10 +122,10 @@ function replace(
         return opened;
       };
       if (mode === undefined) return open(how);
-      // Nobody else may open it before it has its rights.
+      // Create the file as private, so that no other user can open it before its mode is set.
       fs.closeSync(fs.openSync(filePath, "wx", 0o600));
       const opened = open("write");
-      // Some file systems have neither, and only root may give files away.
+      // Some file systems support neither owners nor modes, and only root may change the owner.
       if (found !== undefined) ignoreIoErrors(() => fs.chownSync(filePath, found.uid, found.gid));
       ignoreIoErrors(() => fs.chmodSync(filePath, mode));
       return opened;

@@ -11,11 +11,14 @@
 
 /**
  * x86 reorders neither loads with loads nor stores with stores (Intel SDM, volume 3, "Memory
- * Ordering"). A load is enough there, and lets readers share the version's cache line.
+ * Ordering"). So on x86 an atomic load is enough, which lets readers share the version's cache
+ * line.
  */
 const HAS_TOTAL_STORE_ORDER = process.arch === "x64";
 
-/** Returns whether all loads since `versions[at]` was `before` saw the data of that version. */
+/**
+ * Returns whether the version still equals `before`, so that the loads since then are consistent.
+ */
 export function isUnchanged(versions: Int32Array, at: number, before: number): boolean {
   if (HAS_TOTAL_STORE_ORDER) return Atomics.load(versions, at) === before;
   return Atomics.compareExchange(versions, at, before, before) === before;

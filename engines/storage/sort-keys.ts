@@ -1,27 +1,29 @@
-// Sorts ids by key. Most of the time goes to waiting for keys, which lie anywhere in memory, so all
-// are read a few times in a row instead of in every comparison.
+// Sorts ids by key. The cost is dominated by cache misses on keys, which are scattered in memory,
+// so the keys are read in a few sequential passes instead of in every comparison.
 //
 // Steps:
-//  1. Skip what all keys begin with, such as "user" or leading zeros.
-//  2. Read the next eight bytes of each key into a row: two words, and the id.
-//  3. Sort the rows by the first word, a digit per pass from the lowest up (LSD radix), and each
-//     run of equal ones by the second.
-//  4. Sort each run that is equal in both: in the same way behind these bytes if it is long, by
-//     comparisons otherwise.
+//  1. Skip the prefix that all keys share, such as "user" or leading zeros.
+//  2. Build one row per key: its next eight bytes as two 32-bit words, and its id.
+//  3. Radix sort (LSD) the rows by the first word, then each run of equal first words by the
+//     second.
+//  4. Sort each run in which both words are equal: recursively on the following bytes if the run is
+//     long, and by comparisons otherwise.
 
 import type { KeySource } from "./keys.ts";
 
-/** The places in a row. */
+/** The field offsets within a row, and the row length. */
 const HIGH = 0;
 const LOW = 1;
 const ID = 2;
 const ROW = 3;
-/** Three passes whose counters fit the first cache of a processor; four short ones for few rows. */
+/**
+ * Many rows take three passes, whose counters fit in the L1 cache. Few rows take four cheaper ones.
+ */
 const DIGIT_BITS = { many: 11, few: 8 };
 const MANY_ROWS = 4096;
-/** Fewer rows are sorted by insertion. */
+/** Ranges with fewer rows use insertion sort. */
 const RADIX_ROWS_MIN = 64;
-/** Keys that are alike for so many levels of step 4 are compared, which bounds the recursion. */
+/** Beyond this recursion depth in step 4, keys are sorted by comparisons. */
 const DEPTH_MAX = 32;
 
 /** Returns the ids in ascending order of their keys, and leaves the argument unchanged. */
@@ -38,7 +40,9 @@ function idsOf(rows: Uint32Array, from: number, end: number): Uint32Array {
   return ids;
 }
 
-/** Ranges are offsets in the rows. Each long loop is a function, which V8 compiles by itself. */
+/**
+ * Ranges are offsets in `rows`. Each hot loop has its own method, so V8 optimises it separately.
+ */
 class Sorter {
   readonly #entries: KeySource;
   readonly #rows: Uint32Array;
@@ -51,7 +55,7 @@ class Sorter {
     this.#spare = new Uint32Array(rows.length);
   }
 
-  /** Sorts rows of which all keys have the first `common` bytes in common. */
+  /** Sorts rows whose keys share their first `common` bytes. */
   sort(from: number, end: number, common: number, depth: number): void {
     const hasWords = end > from && depth < DEPTH_MAX;
     const start = hasWords ? this.#firstDifference(from, end, common) : undefined;
@@ -65,7 +69,7 @@ class Sorter {
     for (let i = 0; i < ids.length; i++) this.#rows[from + ROW * i + ID] = ids[i]!;
   }
 
-  /** Returns where keys differ first, from `common` on; undefined if they may all be the same. */
+  /** Returns the first offset >= `common` at which keys differ; undefined if all may be equal. */
   #firstDifference(from: number, end: number, common: number): number | undefined {
     const rows = this.#rows;
     const entries = this.#entries;
@@ -89,7 +93,7 @@ class Sorter {
     }
   }
 
-  /** Does steps 3 and 4 for rows whose words before this one are equal. */
+  /** Performs steps 3 and 4, sorting by `word`. The rows are equal in all preceding words. */
   #sortBy(word: number, from: number, end: number, start: number, depth: number): void {
     if (end - from < ROW * RADIX_ROWS_MIN) {
       this.#insert(from, end);
@@ -114,7 +118,7 @@ class Sorter {
     }
   }
 
-  /** Finds where the rows of each digit begin. */
+  /** Computes the offset at which each digit's bucket starts. */
   #count(rows: Uint32Array, from: number, end: number, { word, shift, mask }: Digit): void {
     const starts = this.#starts;
     starts.fill(0, 1, mask + 2);
@@ -159,7 +163,7 @@ class Sorter {
   }
 }
 
-/** Some bits of one word of a row. */
+/** A radix digit: a bit range of one word of a row. */
 interface Digit {
   readonly word: number;
   readonly shift: number;

@@ -1,7 +1,8 @@
-// Parts of log files that are in memory: full buffers of the log, as they were written.
+// The parts of log files that are cached in memory. Each part is a log buffer that filled up and
+// was written.
 //
 // Invariants:
-//  I1. The parts of a file are ascending and do not overlap; each has complete records.
+//  I1. The parts of a file are in ascending order and do not overlap; each has complete records.
 
 import assert from "node:assert";
 import { newRecordBuffer, type RecordBuffer } from "./record.ts";
@@ -15,20 +16,23 @@ export interface TailPart {
   buffer: RecordBuffer;
 }
 
-/** A part that other threads may read, or the end of the first part of a file. */
+/** An update for reader threads: `tail` adds a part, and `tailEnd` drops a file's oldest part. */
 export type TailNews =
   | { readonly kind: "tail"; readonly part: TailPart }
   | { readonly kind: "tailEnd"; readonly fileId: number };
 
 export class TailParts {
   readonly #byFile = new Map<number, TailPart[]>();
-  /** The buffer in which the last `find` found its offset. */
+  /** The result of the last successful `find`: the buffer, and the offset `at` within it. */
   buffer: RecordBuffer = newRecordBuffer(0);
   at = 0;
 
   add(part: TailPart): void {
     const parts = this.#byFile.get(part.fileId);
-    assert((parts?.at(-1)?.end ?? 0) <= part.start, "I1: parts of a file come in order");
+    assert(
+      (parts?.at(-1)?.end ?? 0) <= part.start,
+      "I1: the parts of a file are added in ascending order",
+    );
     if (parts === undefined) this.#byFile.set(part.fileId, [part]);
     else parts.push(part);
   }
@@ -40,7 +44,9 @@ export class TailParts {
     return parts?.shift();
   }
 
-  /** Whether bytes `offset` to `end` of the file are here: in `buffer`, from `at` on. */
+  /**
+   * Returns whether bytes `offset` to `end` of the file are cached. If so, sets `buffer` and `at`.
+   */
   find(fileId: number, offset: number, end: number): boolean {
     const parts = this.#byFile.get(fileId);
     if (parts === undefined) return false;

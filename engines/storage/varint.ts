@@ -1,9 +1,10 @@
-// Whole numbers in groups of seven bits, the lowest first; the top bit says that more follow.
+// Unsigned integers in groups of seven bits, least significant first. The top bit of a byte
+// indicates that more bytes follow.
 //
-// Hot readers of blocks read the first two bytes of a number inline, and call `longVarint` only for
-// longer ones, since a call costs more than reading a short number.
+// Block readers on the hot path decode the first two bytes inline, and call `longVarint` only for
+// longer numbers, because a call costs more than decoding a short number.
 
-/** The maximum size of a number, that of 2^53 - 1. */
+/** The maximum encoded size, which 2^53 - 1 needs. */
 export const VARINT_BYTES_MAX = 8;
 
 /** Writes `value`, 0 to 2^53 - 1, and returns the offset after it. */
@@ -28,7 +29,7 @@ export function varintBytes(value: number): number {
   return count;
 }
 
-/** Returns the number whose two lowest groups are `low`, and whose third byte is at `at`. */
+/** Finishes decoding a number whose first two groups are `low`, and whose third byte is at `at`. */
 export function longVarint(bytes: Uint8Array, at: number, low: number): number {
   let value = low;
   for (let scale = 2 ** 14; ; scale *= 128) {

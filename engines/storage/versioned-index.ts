@@ -1,7 +1,7 @@
 // The key index with undo for failed writes, and with snapshots.
 //
-// The three words of a key locate its newest value; word `a` is 0 if the key is absent. Old words
-// are kept only as long as they may be needed:
+// A key's entry has three integer words, `a`, `b` and `c`, that locate its newest value; word `a`
+// is 0 if the key is absent. Old words are kept only as long as they may be needed:
 //
 //   undo     the words before each change since the last `commit`, newest first on `rollback`
 //   history  the words before each change while a snapshot is open, linked per key
@@ -16,14 +16,14 @@ import type { Snapshot } from "../engine.ts";
 import { IdTable } from "./id-table.ts";
 import { KeyIndex, type TellChange } from "./key-index.ts";
 
-/** The words of an undo entry: id, a, b, c. */
+/** The number of 32-bit words in an undo entry: id, a, b, c. */
 const UNDO_WORDS = 4;
-/** The words of a history entry: previous entry of the id + 1, a, b, c. */
+/** The number of 32-bit words in a history entry: index of the id's previous entry + 1, a, b, c. */
 const HISTORY_WORDS = 4;
 
 export class IndexSnapshot implements Snapshot {
   readonly version: number;
-  /** The index of this snapshot. */
+  /** The index that this snapshot belongs to. */
   readonly owner: VersionedIndex;
   readonly #release: (snapshot: IndexSnapshot) => void;
   open = true;
@@ -109,7 +109,7 @@ export class VersionedIndex {
     while (this.#undoCount > 0) {
       const at = --this.#undoCount * UNDO_WORDS;
       const id = this.#undo[at]!;
-      assert(id !== 0, "I3: an undo entry names a key");
+      assert(id !== 0, "I3: an undo entry has a valid id");
       const oldA = this.#undo[at + 1]!;
       const oldB = this.#undo[at + 2]!;
       const oldC = this.#undo[at + 3]!;
@@ -143,7 +143,7 @@ export class VersionedIndex {
     }
   }
 
-  /** Lets other threads follow the index, also after it was rebuilt. */
+  /** Shares the index with reader threads. It is shared again after each rebuild. */
   share(tell: TellChange): void {
     this.#tell = tell;
     this.index.share(tell);
@@ -151,7 +151,10 @@ export class VersionedIndex {
 
   /** Drops absent keys. Allowed only without snapshots and uncommitted changes. */
   rebuild(): void {
-    assert(this.#snapshots.size === 0 && this.#undoCount === 0, "I2: ids are in use");
+    assert(
+      this.#snapshots.size === 0 && this.#undoCount === 0,
+      "I2: cannot renumber ids with open snapshots or uncommitted changes",
+    );
     this.index = this.index.rebuild();
     if (this.#tell !== undefined) this.index.share(this.#tell);
   }
@@ -167,7 +170,7 @@ export class VersionedIndex {
     this.#history[at + 3] = entries.c(id);
     this.#historyVersions[entry] = this.#version;
     this.#historyOf.set(id, entry);
-    assert(this.#version > 0, "I1: a change has a version");
+    assert(this.#version > 0, "I1: every change has a positive version");
   }
 
   readonly #release = (snapshot: IndexSnapshot): void => {

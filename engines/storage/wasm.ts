@@ -1,16 +1,16 @@
-// Assembles short functions in WebAssembly when a module is loaded (WebAssembly Core Specification
-// 2.0). All parameters, variables and results are 32-bit numbers, which have places instead of
-// names; the parameters come first.
+// A minimal assembler that builds short WebAssembly functions at module load (WebAssembly Core
+// Specification 2.0). All parameters, variables and results are 32-bit integers. Locals are
+// addressed by index, with the parameters first.
 
 import { addressSpaceLimitBytes } from "./process-limits.ts";
 
-/** The part of the global that is used here. Only the types of browsers describe it. */
+/** The subset of the global that is used here. TypeScript only declares it in its DOM types. */
 declare const WebAssembly: {
   readonly Module: new (binary: Uint8Array) => object;
   readonly Instance: new (module: object) => { readonly exports: unknown };
 };
 
-/** Opcodes (Index of Instructions) and their operands. */
+/** Opcodes (see the specification's Index of Instructions) and their operands. */
 export type Code = readonly (number | Code)[];
 
 const [I32, NO_RESULT, SIMD] = [0x7f, 0x40, 0xfd];
@@ -21,10 +21,11 @@ export const [IS_ZERO, EQUAL, BELOW, ABOVE, AT_MOST, AT_LEAST] = [
 ];
 export const [ADD, SUBTRACT, TIMES, AND, OR] = [0x6a, 0x6b, 0x6c, 0x71, 0x72];
 export const [SHIFT_LEFT, SHIFT_RIGHT] = [0x74, 0x76];
-/** Compares two numbers of 64 bits. */
+/** Compares two 64-bit integers for equality. */
 export const EQUAL_64 = 0x51;
-/** Sets a range of memory: address, byte, length. */
+/** Selects one of two values by a condition. */
 export const SELECT = 0x1b;
+/** Fills a range of memory. Operands: address, byte, length. */
 export const FILL: Code = [0xfc, 0x0b, 0];
 // Operands of loads and stores: an alignment that is only a hint, and an offset.
 export const LOAD_8: Code = [0x2d, 0, 0];
@@ -40,12 +41,12 @@ export const get = (place: number): Code => [0x20, place];
 export const set = (place: number, ...value: Code): Code => [value, 0x21, place];
 export const raise = (place: number, ...by: Code): Code => set(place, get(place), by, ADD);
 export const when = (condition: Code, ...then: Code): Code => [condition, IF, NO_RESULT, then, END];
-/** Repeats the steps as long as the condition holds after them. */
+/** A do-while loop: runs the steps, and repeats them while the condition holds. */
 export const repeat = (steps: Code, condition: Code): Code => [
   ...[LOOP, NO_RESULT, steps, condition],
   ...[BRANCH_IF, 0, END],
 ];
-/** Repeats the steps as long as the condition holds before them. */
+/** A while loop: tests the condition before each run of the steps. */
 export const during = (condition: Code, ...steps: Code): Code => [
   ...[LOOP, NO_RESULT, when(condition, steps, BRANCH, 1)],
   END,
@@ -71,11 +72,11 @@ interface WasmFunction {
 /** Under a lower `ulimit -v`, the memories of a few dozen threads would exhaust address space. */
 const ADDRESS_SPACE_BYTES_MIN = 2 ** 40;
 
-/** Whether this process must be sparing with its address space. */
+/** Whether `ulimit -v` is so low that this process must conserve address space. */
 export const isAddressSpaceScarce = addressSpaceLimitBytes() < ADDRESS_SPACE_BYTES_MIN;
 
 /**
- * Returns the instance that `load` creates; undefined if the caller must do without WebAssembly.
+ * Returns the instance that `load` creates; undefined if the caller must fall back to JavaScript.
  * V8 reserves 8 to 10 GiB of address space for every memory, however small (Node's documentation of
  * `--disable-wasm-trap-handler`), and each thread has its own.
  */
@@ -89,7 +90,7 @@ export function tryWasm<Exports>(load: () => Exports): Exports | undefined {
   }
 }
 
-/** Returns the functions by their names, and their `memory` of so many pages of 64 KiB. */
+/** Returns the exports: the functions by name, and a `memory` of `pages` pages of 64 KiB. */
 export function instantiate(functions: readonly WasmFunction[], pages: number): unknown {
   const types = functions.map(({ parameters }) => {
     return [0x60, parameters, Array.from({ length: parameters }, () => I32), 1, I32];

@@ -1,11 +1,12 @@
 // XXH32 and XXH64 (Y. Collet, xxHash specification) in WebAssembly, from the package xxhash-wasm.
 //
-// The package itself only offers a promise of its functions. A module would have to wait for it at
-// its top level, and then CommonJS could load no module that imports this one: `require` refuses
-// them with ERR_REQUIRE_ASYNC_MODULE. So the binary is compiled here, synchronously. The package
-// does not export it, so package.json asks for an exact version.
+// The package only has an asynchronous initialiser. Using it would require top-level await, and
+// CommonJS could then not load any module that imports this one (`require` throws
+// ERR_REQUIRE_ASYNC_MODULE). So the binary is compiled here, synchronously. The package does not
+// export the binary, so package.json pins an exact version.
 //
-// Invariant: nothing in the memory outlives a call. Input begins at INPUT_AT, behind the state.
+// Invariant: no data in the WebAssembly memory outlives a call. For a running hash, the state is at
+// offset 0, and the input follows it.
 
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -13,7 +14,7 @@ import { nodeFileSystem } from "./machine.ts";
 import { plainXxhash, type XxhashBinary } from "./plain-xxhash.ts";
 import { tryWasm } from "./wasm.ts";
 
-/** The part of the global that is used here. Only the types of browsers describe it. */
+/** The subset of the global that is used here. TypeScript only declares it in its DOM types. */
 declare const WebAssembly: {
   readonly Module: new (binary: Uint8Array) => object;
   readonly Instance: new (module: object) => { readonly exports: unknown };
@@ -53,7 +54,7 @@ export function hash64(bytes: Uint8Array, seed: bigint): bigint {
   return xxh64(0, bytes.length, seed);
 }
 
-/** XXH32 of bytes that come in pieces; `digest` gives that of all so far. */
+/** Computes XXH32 incrementally. `digest` returns the hash of all bytes so far. */
 export class RunningHash32 {
   readonly #state = new Uint8Array(STATE_32_BYTES);
 

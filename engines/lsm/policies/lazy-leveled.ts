@@ -1,17 +1,21 @@
-// Lazy leveling (Dayan, Idreos: Dostoevsky, SIGMOD 2018): sorted runs in level 0, as in size-tiered
-// compaction, above a single leveled level with nearly all data.
-//  1. The runs are merged into that level once they have `2 / sizeRatio` of its size. On average
-//     they have half of that then, as much as the upper levels of `leveled.ts`.
-//  2. Until then they are merged with each other, as `tiered.ts` does.
-//  3. Levels in between, from a store that was leveled before, are merged down first.
-//  So a byte is rewritten about as often as in one step of leveled compaction, whatever the size of
-//  the store, and what is overwritten but not yet merged stays a small part.
+// Lazy leveling (Dayan, Idreos: Dostoevsky, SIGMOD 2018): level 0 holds sorted runs, as in
+// size-tiered compaction, above a single leveled level that holds nearly all data.
+//  1. The runs are merged into that level once they reach `2 / sizeRatio` of its size. They
+//     therefore average `1 / sizeRatio` of its size, about the same as the upper levels in
+//     `leveled.ts`.
+//  2. Until then, the runs are merged with each other, as in `tiered.ts`.
+//  3. Intermediate levels, left over from a store that used leveled compaction, are merged down
+//     first.
+//
+// As a result, a byte is rewritten about as often as in one level of leveled compaction, regardless
+// of the size of the store, and obsolete versions that await compaction remain a small fraction of
+// the data.
 
 import type { CompactionPolicy } from "../policy.ts";
 import { bytesOf, choiceOf } from "./tables.ts";
 import { tiered } from "./tiered.ts";
 
-/** Returns the size at which the runs are merged into a level of so many bytes. */
+/** Returns the total size of the runs at which they are merged into a level of `levelBytes`. */
 export function fullRunsBytes(levelBytes: number, sizeRatio: number): number {
   return (2 * levelBytes) / sizeRatio;
 }

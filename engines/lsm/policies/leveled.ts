@@ -1,23 +1,24 @@
-// Leveled compaction, after LevelDB, with targets after RocksDB's
+// Leveled compaction as in LevelDB, with level targets as in RocksDB's
 // `level_compaction_dynamic_level_bytes`:
-//  1. The deepest level that has tables holds nearly all data. The target of each level above is
-//     that of the next one divided by `sizeRatio`, so that what is overwritten but not yet merged
-//     stays a small part.
-//  2. The deepest level moves down as a whole, without being read, once it has its largest size. So
-//     does a level that is above its target and has nothing below it.
-//  3. The level that is the furthest above its target gives the next one the tables with the fewest
-//     overlapping bytes for their size.
-//  4. Level 0 is merged into level 1 as a whole, once it has as many tables as the trigger. Under
-//     load step 3 goes first, since the more tables are merged at once, the fewer bytes of level 1
-//     are rewritten for each.
+//  1. The deepest non-empty level holds nearly all data. The target size of each level above it is
+//     the target of the next level divided by `sizeRatio`, so obsolete versions that await
+//     compaction remain a small fraction of the data.
+//  2. When the deepest level reaches its maximum size, all its tables move down one level without
+//     being rewritten. The same applies to a level that exceeds its target while the next level is
+//     empty.
+//  3. The level that exceeds its target by the largest factor is compacted into the next level. The
+//     tables with the fewest overlapping bytes relative to their size are picked.
+//  4. All of level 0 is merged into level 1 once it has `level0Trigger` tables. Under load, step 3
+//     takes priority: the more level 0 tables are merged at once, the fewer bytes of level 1 are
+//     rewritten per table.
 
 import { compareKeys } from "../../storage/keys.ts";
 import type { CompactionPolicy, PolicyTable, PolicyTree } from "../policy.ts";
 import { bytesOf, choiceOf } from "./tables.ts";
 
-/** So many tables of another level are merged in one plan. */
+/** The maximum number of tables that one plan picks from a level other than level 0. */
 const TABLES_AT_ONCE = 8;
-/** Under load, this many tables more than the trigger gather in level 0. */
+/** While a deeper level needs compaction, level 0 may exceed its trigger by this many tables. */
 const LEVEL0_MORE = 4;
 
 export const leveled: CompactionPolicy = {
@@ -59,13 +60,13 @@ export const leveled: CompactionPolicy = {
   },
 };
 
-/** The size at which the deepest level moves down. */
+/** Returns the size at which the deepest level moves down. */
 function largestBytes(level: number, { levels, levelBaseBytes, sizeRatio }: PolicyTree): number {
   if (level === levels.length - 1) return Number.POSITIVE_INFINITY;
   return levelBaseBytes * sizeRatio ** (level - 1);
 }
 
-/** The target sizes of the levels up to the deepest that has tables, by level; none for level 0. */
+/** Returns the target sizes, indexed by level, from level 1 to the deepest non-empty level. */
 function targetsOf(tree: PolicyTree): number[] {
   const { levels, levelBaseBytes, sizeRatio } = tree;
   const deepest = levels.findLastIndex((tables) => tables.length > 0);
@@ -75,15 +76,16 @@ function targetsOf(tree: PolicyTree): number[] {
   let bytes = bytesOf(levels[deepest]!);
   for (let level = deepest - 1; level > 0; level--) {
     bytes /= sizeRatio;
-    // Less is not worth a level of its own.
+    // A smaller target would not justify a separate level.
     targets[level] = Math.max(bytes, levelBaseBytes / sizeRatio);
   }
   return targets;
 }
 
 /**
- * Returns the tables with the fewest overlapping bytes below for their size, until the level has
- * `excessBytes` less. No two of them overlap the same table below, so each is merged by itself.
+ * Picks the tables with the fewest overlapping bytes in the next level relative to their size,
+ * until they add up to `excessBytes`. No two picked tables overlap the same table in the next
+ * level, so each can be merged independently.
  */
 function cheapest(
   tables: readonly PolicyTable[],
@@ -96,7 +98,7 @@ function cheapest(
   for (const { table, overlapped } of byCost(tables, below)) {
     if (chosen.length === TABLES_AT_ONCE || (chosen.length > 0 && bytes >= excessBytes)) break;
     if (overlapped.some((each) => taken.has(each))) continue;
-    // It moves without being read.
+    // A table that overlaps nothing can be moved without being rewritten.
     if (overlapped.length === 0) return [table];
     for (const each of overlapped) taken.add(each);
     bytes += table.bytes;
@@ -105,7 +107,7 @@ function cheapest(
   return chosen;
 }
 
-/** The tables of a level and what each overlaps in the next, the cheapest to merge first. */
+/** Pairs each table with the tables it overlaps in the next level, cheapest merge first. */
 function byCost(tables: readonly PolicyTable[], below: readonly PolicyTable[]) {
   let first = 0;
   const costs = tables.map((table) => {

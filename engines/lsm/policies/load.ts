@@ -1,5 +1,5 @@
-// Finds the policy that the setting `compaction` names: one of ours, or a module of the user, which
-// is imported once and before a store is opened with it.
+// Resolves the `compaction` setting to a policy: either a built-in policy or a user module. A user
+// module is imported once, before a store is opened with it.
 
 import { EngineError } from "../../errors.ts";
 import { absoluteModule, importUserModule, missingFile } from "../../user-module.ts";
@@ -14,12 +14,12 @@ const RUNS_MAX = 20;
 
 const known = new Map(OWN.map((policy) => [policy.name, policy]));
 
-/** The names of ours. */
+/** Returns the names of the built-in policies. */
 export function policyNames(): readonly string[] {
   return OWN.map(({ name }) => name);
 }
 
-/** Returns one of ours, or one that `loadPolicy` has loaded. */
+/** Returns a built-in policy, or a policy that `loadPolicy` has already loaded. */
 export function knownPolicy(name: string): CompactionPolicy | undefined {
   return known.get(absoluteModule(name));
 }
@@ -28,12 +28,12 @@ export function knownPolicy(name: string): CompactionPolicy | undefined {
  * Loads the policy that a module exports as `policy` or `default`. Returns undefined if there is no
  * such module.
  *
- * Throws ENGINE_OPTION for a module without a policy, and ENGINE_UNAVAILABLE for one that does not
- * load.
+ * Throws ENGINE_OPTION for a module without a policy, and ENGINE_UNAVAILABLE for a module that
+ * fails to load.
  */
 export async function loadPolicy(name: string): Promise<CompactionPolicy | undefined> {
   const exports = await importUserModule(name, (cause, message) => {
-    const what = `compaction policy ${name} does not load: ${message}`;
+    const what = `cannot load compaction policy ${name}: ${message}`;
     return new EngineError("ENGINE_UNAVAILABLE", what, { cause });
   });
   if (exports === undefined) return undefined;
@@ -45,21 +45,24 @@ export async function loadPolicy(name: string): Promise<CompactionPolicy | undef
 function checkPolicy(candidate: unknown, module: string): CompactionPolicy {
   const { name, runs, plan } = (candidate ?? {}) as Partial<CompactionPolicy>;
   const refuse = (what: string): EngineError => {
-    const message = `compaction ${module} exports no CompactionPolicy: ${what}`;
-    return new EngineError("ENGINE_OPTION", `${message}; export it as \`policy\``);
+    const message = `compaction module ${module} does not export a valid CompactionPolicy: ${what}`;
+    return new EngineError("ENGINE_OPTION", `${message}; export the policy as \`policy\``);
   };
   if (typeof plan !== "function") throw refuse("`plan` is not a function");
   if (typeof name !== "string" || name === "") throw refuse("`name` is missing");
   const isCount = Number.isInteger(runs) && runs! >= 1 && runs! <= RUNS_MAX;
-  if (!isCount) throw refuse(`\`runs\` must be a whole number from 1 to ${RUNS_MAX} (P4)`);
+  if (!isCount)
+    throw refuse(
+      `\`runs\` must be an integer from 1 to ${RUNS_MAX} (rule P4 in docs/own-policy.md)`,
+    );
   return candidate as CompactionPolicy;
 }
 
-/** The error for a name that is neither ours nor that of a module. */
+/** Creates the error for a name that matches neither a built-in policy nor a module. */
 export function unknownPolicy(name: string): EngineError {
-  const known = `there are ${policyNames().join(", ")}, or a path or package of your own`;
+  const known = `use ${policyNames().join(", ")}, or the path or package name of a custom policy`;
   const missing = missingFile(name);
   const why = missing === undefined ? `; ${known}` : `: ${missing}`;
-  const what = `setting compaction of engine lsm: there is no policy "${name}"`;
+  const what = `setting compaction of engine lsm: unknown policy "${name}"`;
   return new EngineError("ENGINE_OPTION", `${what}${why}`);
 }

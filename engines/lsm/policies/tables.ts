@@ -1,4 +1,4 @@
-// Sums and choices of tables, which all policies make.
+// Helpers shared by the built-in compaction policies.
 
 import type { CompactionChoice, PolicyTable } from "../policy.ts";
 

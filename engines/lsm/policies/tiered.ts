@@ -1,19 +1,23 @@
-// Size-tiered compaction: all tables are in level 0, each a sorted run.
-//  1. Neighbours in age of similar size are merged into one run, once there are as many as the
-//     trigger. All that are similar go in, so runs get no smaller with age.
-//  2. If there are too many runs, two similar neighbours are enough, and what is similar is widened
-//     until there are some. The trigger counts for nothing there: as many neighbours would often
-//     have a large run among them, which every few flushes would write anew.
-//  So a run at least doubles, or grows by two thirds if it is the oldest, each time it is merged:
-//  bytes are rewritten as often as the logarithm of the store's size. Only a store of millions of
-//  memtables makes step 2 widen far, and grow runs by less.
+// Size-tiered compaction: all tables stay in level 0, and each table is a sorted run.
+//  1. Runs that are adjacent in age and similar in size are merged into one run once there are
+//     `level0Trigger` of them. All similar runs are included, so an older run is never smaller than
+//     a newer one.
+//  2. If there are too many runs, two similar adjacent runs are enough, and the size ratio that
+//     counts as similar is raised until such runs exist. The trigger is ignored here: that many
+//     adjacent runs would often include a large run, which would then be rewritten every few
+//     flushes.
+//
+// Each merge therefore at least doubles a run, or grows it by two thirds if it is the oldest input,
+// so the number of times a byte is rewritten is logarithmic in the size of the store. Only in a
+// store the size of millions of memtables does step 2 raise the ratio so far that runs grow by
+// less.
 
 import type { CompactionPolicy, PolicyTable } from "../policy.ts";
 import { choiceOf } from "./tables.ts";
 
 /** Runs are similar if the older one is at most this many times the sum of the newer ones. */
 const TIER_RATIO = 1.5;
-/** More runs are merged, whatever their sizes. */
+/** Above this number of runs, a merge is forced regardless of their sizes. */
 const RUNS_MAX = 15;
 
 export const tiered: CompactionPolicy = {
@@ -30,7 +34,10 @@ export const tiered: CompactionPolicy = {
   },
 };
 
-/** Returns the newest neighbours of which each is at most `ratio` times all newer ones of them. */
+/**
+ * Returns the newest sequence of at least `least` adjacent runs in which each run is at most
+ * `ratio` times the total size of the newer runs in the sequence.
+ */
 function similarRuns(
   runs: readonly PolicyTable[],
   least: number,

@@ -1,24 +1,24 @@
-// A tree of tables as the planner sees them, with keys and versions, but without bytes: a flush or
-// a merge takes microseconds. It follows a plan as the store does (compaction.ts), and looks up
-// each key that was merged.
+// An in-memory model of an LSM tree as the compaction planner sees it. Its tables have keys and
+// versions but no data, so a flush or a merge takes microseconds. The model executes a plan the way
+// the store does (compaction.ts), and then looks up every merged key to verify the result.
 //
-// An entry is a number: twice the sequence of its write, and one more if that was a put. So the
-// newest of several versions is the largest.
+// An entry is encoded as a number: twice the sequence number of its write, plus 1 for a put. The
+// newest version of a key is therefore the largest number.
 
 import { MemoryDisk } from "../../storage/memory-disk.ts";
 import type { CompactionPlan, PlanPart } from "../compaction-plan.ts";
 import { BlockCache, noTableCounters, Table } from "../table.ts";
 import { type Placed, TreeVersion } from "../version.ts";
 
-/** How large the keys and records are, which changes no merge. */
+/** The simulated sizes of keys and records. They do not affect how entries are merged. */
 export interface KeyTreeSizes {
-  /** From 2 on. */
+  /** The length of a key; at least 2. */
   readonly keyBytes: number;
-  /** A multiple of 10: a delete takes a tenth. */
+  /** The size of a put. Must be a multiple of 10, because a delete takes a tenth of it. */
   readonly putBytes: number;
 }
 
-/** The number of entries with which a merge ends a table. */
+/** The number of entries after which a merge starts a new output table. */
 const TABLE_ENTRIES = 20;
 
 export interface KeyWrite {
@@ -27,7 +27,7 @@ export interface KeyWrite {
   readonly isDelete: boolean;
 }
 
-/** The entry of each key, with ascending keys. */
+/** Maps each key to its entry, in ascending key order. */
 type Entries = ReadonlyMap<number, number>;
 
 export class KeyTree {
@@ -40,7 +40,7 @@ export class KeyTree {
   readonly #newest = new Map<number, number>();
   readonly #putBytes: number;
   readonly #keyBytes: number;
-  /** The keys as bytes, made once. */
+  /** Cache of encoded keys, indexed by key number. */
   readonly #keys: Uint8Array[];
 
   constructor({ keyBytes, putBytes }: KeyTreeSizes) {
@@ -61,12 +61,13 @@ export class KeyTree {
     this.version = this.version.edited(new Set(), [{ level: 0, table }]);
   }
 
-  /** Does what the store does with a plan. Returns what a read gets wrong then, if anything. */
+  /** Executes a plan as the store would. Describes the first incorrect read afterwards, if any. */
   follow(plan: CompactionPlan): string | undefined {
     const inputs = plan.groups.flat();
     const keys = new Set<number>();
     for (const table of inputs) for (const key of this.#entries.get(table)!.keys()) keys.add(key);
-    // Parts by range of keys end in the same tree as one merge of all; others have tables between.
+    // Parts split by key range produce the same tree as a single merge of all inputs. Other parts
+    // must be merged separately, because unrelated tables lie between them.
     const isByRange = plan.parts?.[0]?.range !== undefined;
     const parts = isByRange ? [plan] : (plan.parts ?? [plan]);
     for (const part of parts) this.#merge(plan, part);
@@ -124,16 +125,19 @@ export class KeyTree {
     return table;
   }
 
-  /** Says what is wrong with the entry of the key that a read finds first, if anything. */
+  /** Looks up the key and describes the problem if the result is not its newest version. */
   #misread(key: number): string | undefined {
     const newest = this.#newest.get(key)!;
     const found = this.#find(key);
     if (found === newest || (found === undefined && isDelete(newest))) return undefined;
-    if (found === undefined || isDelete(found)) return `key ${key} is lost`;
-    return `key ${key} ${isDelete(newest) ? "was deleted, and is back" : "has an old value"}`;
+    if (found === undefined || isDelete(found)) return `key ${key} was lost`;
+    return (
+      `key ${key} ` +
+      `${isDelete(newest) ? "reappeared after it was deleted" : "has a stale value"}`
+    );
   }
 
-  /** The key at the end of as many equal bytes as its length needs. */
+  /** Encodes a key as a 16-bit number, left-padded with `PREFIX` bytes to the key length. */
   #bytesOf(key: number): Uint8Array {
     const known = this.#keys[key];
     if (known !== undefined) return known;
@@ -170,10 +174,10 @@ function sorted(entries: Entries): Entries {
 }
 
 const PREFIX = "k".charCodeAt(0);
-/** Keys that were made before, by their length and then by their number. */
+/** Encoded keys shared by all trees, indexed by key length and then by key number. */
 const KEYS: Uint8Array[][] = [];
 
-// The planner looks at none of these parts of a table.
+// Placeholders for the parts of a table that the planner never reads.
 
 const NO_FILE = new MemoryDisk().mount().openSync("/none", "create");
 const NO_CACHE = new BlockCache(0);

@@ -1,21 +1,21 @@
-// How writes fall on the keys.
+// The write patterns that the policy conformance suite uses to grow trees.
 
 import type { CaseRandom } from "../../conformance/bytes.ts";
 import type { KeyWrite } from "./key-tree.ts";
 
 const KEYS = 600;
 const HOT_KEYS = 12;
-/** A key of the queue is deleted after so many more were put. */
+/** The queue pattern deletes a key after this many newer keys have been written. */
 const QUEUE_LENGTH = 40;
 
-/** Returns the next write, after `count` others. */
+/** Returns the next write; `count` is the number of writes so far. */
 export type Load = (random: CaseRandom, count: number) => KeyWrite;
 
 const put = (key: number): KeyWrite => ({ key, isDelete: false });
 
-/** The names continue "a tree of". */
+/** The write patterns. A name completes the phrase "tree N of ..." in failure messages. */
 export const LOADS: readonly (readonly [name: string, load: Load])[] = [
-  ["new keys in order", (_, count) => put(count)],
+  ["sequential inserts", (_, count) => put(count)],
   ["overwrites", (random) => put(random.below(KEYS))],
   [
     "overwrites in one hot range",
@@ -23,7 +23,7 @@ export const LOADS: readonly (readonly [name: string, load: Load])[] = [
   ],
   ["puts and deletes", (random) => ({ key: random.below(KEYS), isDelete: random.below(2) === 0 })],
   [
-    "a queue, whose oldest keys are deleted",
+    "queue writes (oldest keys deleted)",
     (_, count) => {
       const last = Math.floor(count / 2);
       const isDelete = count % 2 === 1 && last >= QUEUE_LENGTH;

@@ -1,6 +1,6 @@
-// A store that follows the policy, on a disk in memory. Again and again the disk loses power in the
-// middle of an operation, and the store is opened again. At `sync` each acknowledged write must be
-// there then.
+// Runs a real store with the policy on an in-memory disk. The disk repeatedly loses power in the
+// middle of an operation, and the store is reopened. At `sync` durability, every acknowledged write
+// must survive.
 
 import { CaseRandom, encodeText, pattern } from "../../conformance/bytes.ts";
 import { sameBytes, show } from "../../conformance/expect.ts";
@@ -18,14 +18,14 @@ import { describeShare, type Findings, type PolicyRule } from "./rules.ts";
 
 const KIB = 1024;
 const CACHE_BYTES = 256 * KIB;
-/** Their values fill more than the space that a small store may take for what is not merged. */
+/** Enough keys for their values to exceed the space that a small store allows for unmerged data. */
 const KEYS = 1500;
 const VALUE_BYTES_MAX = 2 * KIB;
 const LIVES = 40;
-/** A life ends within so many operations on the disk, of which a write takes two. */
+/** Power is lost within this many disk operations of opening the store. A write takes two. */
 const OPERATIONS_MAX = 2000;
 
-/** Levels of a few small tables, so that a short run fills several. */
+/** Settings for levels of a few small tables, so that a short test fills several levels. */
 const SMALL: EngineOptions["settings"] = {
   memtableBytes: 64 * KIB,
   tableBytes: 16 * KIB,
@@ -33,12 +33,12 @@ const SMALL: EngineOptions["settings"] = {
   compress: false,
 };
 
-/** Returns the value that write `n` puts, or undefined for a delete. 0 is no write. */
+/** Returns the value of write `n`, or undefined if that write is a delete. Writes start at 1. */
 function valueAfter(n: number): Uint8Array | undefined {
   return n % 8 === 0 ? undefined : pattern(n, (n * 37) % VALUE_BYTES_MAX);
 }
 
-/** @param compaction the setting with which a store uses the policy */
+/** @param compaction the value of the `compaction` setting that selects the policy */
 export async function surviveCrashes(
   policy: CompactionPolicy,
   compaction: string,
@@ -65,22 +65,22 @@ export async function surviveCrashes(
   });
   const verdict = new Verdict(policy.runs, { policy, memtableBytes, spacePercentMax });
   for (let life = 0; ; life++) {
-    verdict.at = `seed ${seed}, after loss of power ${life}`;
+    verdict.at = `seed ${seed}, after power loss ${life}`;
     let engine: Engine;
     try {
       engine = await open();
     } catch (error) {
       if (life === 0 || !(error instanceof EngineError)) throw error;
       verdict.fail("keys", error.message);
-      return verdict.end("the store does not open");
+      return verdict.end("the store failed to open");
     }
-    // Merges that are due come to their end before the next turn.
+    // Compactions that are due finish before the next event-loop tick.
     const isAtRest = life === LIVES || random.below(2) === 0;
     if (isAtRest) await turn();
     const lost = await writes.findLost(engine);
     if (lost !== undefined) {
       verdict.fail("keys", lost);
-      return verdict.end("a key was lost before");
+      return verdict.end("the test stopped early because a key was lost");
     }
     const refusal = verdict.hear(engine);
     if (isAtRest && refusal === undefined) verdict.judgeRest(engine);
@@ -90,7 +90,7 @@ export async function surviveCrashes(
     }
     disk.crashAt(1 + random.below(OPERATIONS_MAX), random.below(5) / 4);
     await writes.writeOn(engine, () => {
-      // An engine without power fails too, whatever its policy is.
+      // After a power loss the engine reports failures that are not caused by the policy.
       if (!disk.hasCrashed) verdict.hear(engine);
       return disk.hasCrashed;
     });
@@ -98,11 +98,12 @@ export async function surviveCrashes(
   }
 }
 
-/** Keeps the outcome of each rule, with the first place where it was broken. */
+/** Records the outcome of each rule, and where it was first violated. */
 class Verdict {
   readonly #runs: number;
   readonly #settings: SpaceSettings;
   readonly #findings = new Map<PolicyRule, Outcome>();
+  /** The seed and crash cycle, which prefix each failure message. */
   at = "";
 
   constructor(runs: number, settings: SpaceSettings) {
@@ -115,45 +116,45 @@ class Verdict {
     this.#findings.set(rule, { outcome: "failed", message: `${this.at}: ${what}` });
   }
 
-  /** Returns why the store does not follow the policy, if so. */
+  /** Records and returns the failure that made the store stop using the policy, if any. */
   hear(engine: Engine): string | undefined {
     const failure = engine.stats().recovery?.backgroundFailure;
     if (failure === undefined) return undefined;
     const refusal = String(failure);
-    // The message names the rule (docs/own-policy.md), or else says that `plan` failed.
+    // The message names the violated rule (docs/own-policy.md), unless `plan` itself failed.
     const rule = / breaks (P[1-4]): /.exec(refusal)?.[1] as PolicyRule | undefined;
     this.fail(rule ?? "plan", refusal);
     return refusal;
   }
 
-  /** Judges a store in which no plan is due. */
+  /** Checks the rules that apply when no compaction is due. */
   judgeRest(engine: Engine): void {
     const levels = engine.stats().levels!;
     const runs = this.#runs;
     const { files } = levels[0]!;
-    if (files > runs) this.fail("P4", `level 0 has ${files} tables, and \`runs\` is ${runs}`);
+    if (files > runs) this.fail("P4", `level 0 has ${files} tables, but \`runs\` is ${runs}`);
     const levelBytes = levels.map(({ bytes }) => bytes);
     const share = spareShareOf(levelBytes, this.#settings);
     if (share > 1) this.fail("spacePercentMax", describeShare(share));
   }
 
-  /** @param hindrance why the store could not be judged to the end, if so */
+  /** @param hindrance the reason why the checks could not be completed, if any */
   end(hindrance: string | undefined): Findings {
     for (const rule of ["P4", "spacePercentMax"] as const) {
       if (hindrance === undefined || this.#findings.has(rule)) continue;
-      const reason = `cannot tell: ${hindrance}`;
+      const reason = `inconclusive: ${hindrance}`;
       this.#findings.set(rule, { outcome: "not-applicable", reason });
     }
     return this.#findings;
   }
 }
 
-/** The writes of one client, and what must be there of them. */
+/** Issues the writes of one client, and tracks which of them must survive. */
 class Writes {
   readonly #random: CaseRandom;
   /** The last acknowledged write of each key. */
   readonly #last = new Map<string, number>();
-  /** The write that was cut off, which may be there or not. */
+  /** The write that was interrupted, which may or may not have been applied. */
   #cutOff: readonly [key: string, write: number] | undefined;
   #count = 0;
 
@@ -161,7 +162,7 @@ class Writes {
     this.#random = random;
   }
 
-  /** Writes until the disk has lost power, or the store refuses a write. */
+  /** Writes until the disk loses power or the store rejects a write. */
   async writeOn(engine: Engine, isOver: () => boolean): Promise<void> {
     while (!isOver()) {
       const name = `key ${this.#random.below(KEYS)}`;
@@ -179,7 +180,7 @@ class Writes {
     }
   }
 
-  /** Describes the first key that is not as the last acknowledged write left it, if any. */
+  /** Describes the first key whose value differs from its last acknowledged write, if any. */
   async findLost(engine: Engine): Promise<string | undefined> {
     if (this.#cutOff !== undefined) {
       const [name, write] = this.#cutOff;
@@ -190,7 +191,7 @@ class Writes {
     for (const [name, write] of this.#last) {
       const found = await engine.get(encodeText(name));
       const wanted = valueAfter(write);
-      if (!sameBytes(found, wanted)) return `${name} is ${show(found)}, and was ${show(wanted)}`;
+      if (!sameBytes(found, wanted)) return `${name} is ${show(found)}, expected ${show(wanted)}`;
     }
     return undefined;
   }

@@ -1,5 +1,7 @@
-// The conformance cases of compaction policies. There is one for each rule, but what they judge is
-// done once for all of them: growing trees as data, and the lives of a store.
+// The conformance cases for compaction policies. Each case reports on one rule (see rules.ts), but
+// the work runs only once per topic: "trees" grows thousands of model trees (trees.ts), and "store"
+// takes a real store through crash cycles (store.ts). Users select cases by name, so the names must
+// stay stable.
 
 import type { Outcome } from "../../conformance/suite.ts";
 import type { CompactionPolicy } from "../policy.ts";
@@ -8,7 +10,7 @@ import { surviveCrashes } from "./store.ts";
 import { growTrees } from "./trees.ts";
 
 interface PolicyCase {
-  /** Unique, in the form `topic: requirement`. */
+  /** A unique name of the form `topic: requirement`. */
   readonly name: string;
   readonly rule: PolicyRule;
   readonly topic: "trees" | "store";
@@ -40,14 +42,14 @@ export const POLICY_CASES: readonly PolicyCase[] = [
   store("spacePercentMax", "what is not yet merged fits into its space, after each of them"),
 ];
 
-/** A policy that is tested, and what was found of it so far. */
+/** Runs the cases against one policy, and caches the findings of each topic. */
 export class PolicyTrial {
   readonly #policy: CompactionPolicy;
   readonly #compaction: string;
   readonly #seed: number;
   readonly #findings = new Map<PolicyCase["topic"], Findings>();
 
-  /** @param compaction the setting with which a store uses the policy */
+  /** @param compaction the value of the `compaction` setting that selects the policy */
   constructor(policy: CompactionPolicy, compaction: string, seed: number) {
     this.#policy = policy;
     this.#compaction = compaction;

@@ -1,9 +1,9 @@
-// Grows thousands of trees (key-tree.ts) by the plans of a policy, and notes the first break of
-// each rule. A tree ends where it broke one.
+// Grows thousands of model trees (key-tree.ts) by executing the plans of a policy, and records the
+// first violation of each rule (rules.ts). A tree is abandoned at its first violation.
 //
-// Each tree has its own load, sizes, settings and pace: memtables are flushed when no plan is due,
-// and some while tables are merged. Every third tree was left by another policy, since a store may
-// change it.
+// Each tree has its own write pattern, sizes, settings and flush rate: a memtable is flushed
+// whenever no compaction is due, and sometimes during a compaction. Every third tree starts in a
+// shape left by another policy, because a store may switch policies.
 
 import { CaseRandom } from "../../conformance/bytes.ts";
 import { describeError } from "../../conformance/expect.ts";
@@ -27,12 +27,12 @@ import { describeShare, type Findings, POLICY_RULES, type PolicyRule, RuleBreak 
 
 const TREES = 2000;
 const FLUSHES = 30;
-/** Each thirtieth tree has so many, and more levels. */
+/** Every thirtieth tree gets this many flushes, and therefore more levels. */
 const FLUSHES_MANY = 150;
-/** After so many broken trees the others would tell little, and may take long. */
+/** Stop after this many failed trees: further trees would add little and may be slow. */
 const BROKEN_MAX = 200;
 
-/** The failure of a rule tells where it was first broken. */
+/** Returns the outcome of each rule. A failure reports where the rule was first violated. */
 export function growTrees(policy: CompactionPolicy, seed: number): Findings {
   const findings = new Map<PolicyRule, Outcome>();
   let broken = 0;
@@ -52,14 +52,14 @@ export function growTrees(policy: CompactionPolicy, seed: number): Findings {
     }
   }
   if (broken < BROKEN_MAX) return findings;
-  const reason = "cannot tell: too many trees ended where another rule was broken";
+  const reason = "inconclusive: too many trees were abandoned because they violated another rule";
   for (const rule of Object.keys(POLICY_RULES) as PolicyRule[]) {
     if (!findings.has(rule)) findings.set(rule, { outcome: "not-applicable", reason });
   }
   return findings;
 }
 
-/** From a few bytes to memtables of a few, and of tens of, megabytes. */
+/** Record sizes, chosen so that memtables range from tiny to tens of megabytes. */
 const PUT_BYTES = [100, 10_000, 400_000, 5_000_000];
 const KEY_BYTES = [2, 8, 24, 200];
 
@@ -70,9 +70,9 @@ class Growth {
   readonly #policy: CompactionPolicy;
   readonly #settings: PlanSettings & Pick<LsmSettings, "spacePercentMax">;
   readonly #memtableWrites: number;
-  /** Of four merges, so many have a flush meanwhile. */
+  /** A flush happens during this many out of four merges, on average. */
   readonly #pace: number;
-  /** What the policy was asked last, and its answer. */
+  /** The tree most recently passed to the policy. `#choice` is the policy's result. */
   #asked: PolicyTree | undefined;
   #choice: CompactionChoice | undefined;
   #hasWandered = false;
@@ -99,7 +99,7 @@ class Growth {
     };
   }
 
-  /** Leaves a tree of any legal shape, as another policy may. */
+  /** Gives the tree a random legal shape, as another policy might have left it. */
   wander(): void {
     this.#hasWandered = true;
     const settings = { ...this.#settings, policy: wanderer(this.#random) };
@@ -110,7 +110,7 @@ class Growth {
     }
   }
 
-  /** Flushes so many memtables, and follows the plans until none is due. */
+  /** Flushes the given number of memtables, and executes plans until no compaction is due. */
   grow(flushes: number): void {
     let plans = 0;
     for (let left = flushes; ; ) {
@@ -120,7 +120,10 @@ class Growth {
         this.#expectRest();
         if (left === 0) return;
       } else if (++plans > this.#plansMax) {
-        throw new RuleBreak("P3", `${plans} plans since the last flush, and no end`);
+        throw new RuleBreak(
+          "P3",
+          `compaction has not finished after ${plans} plans since the last flush`,
+        );
       }
       if (comes && left > 0 && this.#hasRoom) {
         this.#flush();
@@ -140,12 +143,12 @@ class Growth {
     this.#tree.flush(writes);
   }
 
-  /** Whether writes may go on (back-pressure.ts). */
+  /** Whether level 0 is below the size at which writes stall (back-pressure.ts). */
   get #hasRoom(): boolean {
     return this.#tree.version.levels[0]!.length < 2 * Math.max(12, this.#policy.runs + 1);
   }
 
-  /** Returns what the store makes of the policy's answer. */
+  /** Returns the plan that the store would derive from the policy's choice. */
   #next(): CompactionPlan | undefined {
     const { version } = this.#tree;
     let plan: CompactionPlan | undefined;
@@ -171,7 +174,7 @@ class Growth {
     } catch (error) {
       throw new RuleBreak("debtBytes", describeError(error));
     }
-    if (!(debtBytes >= 0)) throw new RuleBreak("debtBytes", `it is ${debtBytes}`);
+    if (!(debtBytes >= 0)) throw new RuleBreak("debtBytes", `\`debtBytes\` returned ${debtBytes}`);
   }
 
   #expectRest(): void {
@@ -179,9 +182,12 @@ class Growth {
     const { runs } = this.#policy;
     const count = version.levels[0]!.length;
     if (count > runs) {
-      throw new RuleBreak("P4", `level 0 has ${count} tables, \`runs\` is ${runs}, no plan is due`);
+      throw new RuleBreak(
+        "P4",
+        `level 0 has ${count} tables and \`runs\` is ${runs}, but no compaction is due`,
+      );
     }
-    // What another policy left in many levels may stay there.
+    // The policy is not required to merge data that another policy spread over many levels.
     const share = this.#hasWandered ? 0 : spareShare(version, this.#settings);
     if (share > 1) throw new RuleBreak("spacePercentMax", describeShare(share));
   }
@@ -191,12 +197,12 @@ class Growth {
     if (problem !== undefined) throw new RuleBreak("keys", problem);
   }
 
-  /** More plans than a tree of this size needs. */
+  /** An upper bound on the number of plans that a tree of this size needs. */
   get #plansMax(): number {
     return 100 + 10 * this.#tree.version.tables().length;
   }
 
-  /** The same policy, with a note of its answers. */
+  /** Wraps the policy to record its latest input and result. */
   #watched(policy: CompactionPolicy): CompactionPolicy {
     const { name, runs, onlyRuns = false } = policy;
     const plan = (tree: PolicyTree) => {
@@ -209,7 +215,7 @@ class Growth {
   }
 }
 
-/** A policy that keeps to P1 and P2, and to nothing else. */
+/** Creates a policy that makes random choices, constrained only by rules P1 and P2. */
 function wanderer(random: CaseRandom): CompactionPolicy {
   const plan = ({ levels }: PolicyTree): CompactionChoice | undefined => {
     const used = levels.flatMap((tables, level) => (tables.length > 0 ? [level] : []));
