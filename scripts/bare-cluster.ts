@@ -1,13 +1,16 @@
-// The lower bound for a cluster of three replicas: a `Map` on each, and quorum messages over gRPC
-// streams, batched in frames as in ringbench. There is no ring, version, deadline, log or repair,
-// so the difference to ringbench is the cost of all these, on any machine.
+// A minimal cluster of three replicas, as a baseline for ringbench's own: a `Map` on each replica,
+// and quorum messages over gRPC streams, batched in frames as in ringbench. It has no ring,
+// versions, deadlines, log or repair, so the difference from ringbench is their combined cost on
+// the machine.
 //
-// Steps, N=3, R=2, W=2:
-//  1. A client asks any node, which reads or writes in its own map.
-//  2. The node asks both others, and answers the client after the first response.
+// Steps, with N=3, R=2, W=2:
+//  1. A client sends a request to any node, which reads or writes its own map.
+//  2. That node forwards the request to both peers, and replies after the first response.
+//
+// Wire format (a field has 1 byte unless its size follows the colon):
 //
 //   frame   := message*
-//   message := kind number:4 keyLength valueLength:2 key value
+//   message := kind requestId:4 keyLength valueLength:2 key value
 
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -31,7 +34,7 @@ const Kind = { get: 1, put: 2, read: 3, write: 4, answer: 5 } as const;
 
 type Take = (kind: number, number: number, key: Buffer, value: Buffer) => void;
 
-/** Collects the messages of one turn of the event loop and sends them in one frame. */
+/** Collects the messages of one event-loop tick and sends them in one frame. */
 class Outbox {
   readonly #stream: { write(frame: Buffer): unknown };
   #bytes = Buffer.allocUnsafe(FRAME_BYTES);
@@ -160,7 +163,7 @@ class Replica {
     return this.#others;
   }
 
-  /** The first response completes the quorum of two; the second finds nothing waiting. */
+  /** The first response completes the quorum of two; the second finds no pending request. */
   #answer(number: number): void {
     const waiting = this.#waiting.get(number);
     this.#waiting.delete(number);
@@ -177,7 +180,7 @@ function serve(port: number): void {
   server.addService({ link }, { link: (stream: Stream) => replica.accept(stream) });
   server.bindAsync(`${HOST}:${port}`, ServerCredentials.createInsecure(), (error) => {
     if (error !== null) throw error;
-    console.log("serves");
+    console.log("listening");
   });
 }
 
@@ -188,7 +191,7 @@ export interface BareSettings {
   readonly operations: number;
 }
 
-/** Operations per second, by number of requests in flight. */
+/** Returns the throughput in operations per second for each number of requests in flight. */
 export async function measureBare(
   settings: BareSettings,
   inFlight: readonly number[],
@@ -211,7 +214,7 @@ export async function measureBare(
 
 async function serving(node: ChildProcessByStdio<null, Readable, null>): Promise<void> {
   const ended = once(node, "exit").then(() => {
-    throw new Error(`a node ended: are ports ${PORTS.join(", ")} free?`);
+    throw new Error(`a node exited during startup; check that ports ${PORTS.join(", ")} are free`);
   });
   await Promise.race([once(node.stdout, "data"), ended]);
   ended.catch(() => {}); // The process is always killed at the end.
@@ -262,7 +265,7 @@ class Load {
     for (const node of this.#nodes) node.close();
   }
 
-  /** @param readShare share of reads; with 0 every key is written once. */
+  /** @param readShare fraction of reads; with 0, every key is written once. */
   #ask(i: number, readShare: number, done: () => void): void {
     const key = this.#keys[readShare === 0 ? i : this.#random.nextBelow(this.#keys.length)]!;
     const isRead = this.#random.nextDouble() < readShare;

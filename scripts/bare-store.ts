@@ -1,5 +1,6 @@
-// The upper bound for a load on another database: its driver in a loop that makes no keys,
-// values or decisions. `stores-report.ts` runs it beside ringbench, which loaded the records.
+// Measures the upper bound on throughput against an external database: the database's driver in a
+// loop, with all keys, values and operations generated in advance. `stores-report.ts` compares the
+// result with that of ringbench, which must have loaded the records first.
 //
 // Usage: node scripts/bare-store.ts ADDRESS OPERATIONS IN_FLIGHT. Prints operations per second.
 
@@ -11,11 +12,11 @@ import { workloadNamed } from "../workloads/catalogue.ts";
 import { OperationKind } from "../workloads/workload.ts";
 
 const PROTO = new URL("../bench/stores/served/etcd.proto", import.meta.url).pathname;
-/** As the adapters of ringbench name them. */
+/** The key prefix and the table name that ringbench's adapters use. */
 const PREFIX = "ringbench:ycsb:";
 const TABLE = "ringbench_ycsb";
 
-/** The same requests as those of the adapter, over as many connections. */
+/** Sends the same requests as ringbench's adapter, over the same number of connections. */
 interface Bare {
   get(client: number, key: Buffer): Promise<unknown>;
   put(client: number, key: Buffer, value: Buffer): Promise<unknown>;

@@ -2,10 +2,10 @@
 //
 //  1. Empty the output folder.
 //  2. Let tsc emit .js and .d.ts, which also rewrites `.ts` in import paths.
-//  3. Copy other files (style sheets, property files) to the same place in dist/.
+//  3. Copy other files (style sheets, property files) to the same relative path in dist/.
 //  4. Rewrite `new URL("./x.ts", import.meta.url)`, which tsc leaves alone, to `.js`.
 //  5. Check that every such URL names a file in dist/, that no other source path is left, and that
-//     the command line can be executed.
+//     the CLI entry point is executable.
 //
 // `node scripts/build.ts [FOLDER]`; the default folder is `dist`.
 
@@ -27,10 +27,10 @@ const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const SHIPPED_FOLDERS = ["engines", "cluster", "workloads", "bench", "reports"];
 const COMMAND = "bench/cli/main.js";
 
-/** Programs in other languages, which are built in a clone. */
+/** Benchmark programs in other languages. They are built in a clone and not published. */
 const NOT_SHIPPED = join(ROOT, "bench", "rivals");
 
-/** Documentation is not published; all other files beside the code are read at run time. */
+/** Sources and documentation are not copied. All other files are assets, read at run time. */
 const NOT_ASSETS = new Set([".ts", ".md"]);
 
 function fail(message: string): never {
@@ -44,13 +44,13 @@ function filesBelow(folder: string): string[] {
   return entries.filter((entry) => entry.isFile()).map((e) => join(e.parentPath, e.name));
 }
 
-/** Else nothing is written that an earlier check has compiled. */
+/** Disables incremental builds, in which tsc would skip files that a type check has compiled. */
 const WHOLE = ["--incremental", "false", "--tsBuildInfoFile", "null"];
 
 function compile(out: string): void {
   const manifest = fileURLToPath(import.meta.resolve("typescript/package.json"));
   const compiler = join(dirname(manifest), "bin", "tsc");
-  // The script of the reports has the types of a browser, and all other code those of Node.
+  // The reports' page script is compiled with browser types, and all other code with Node types.
   const page = ["tsconfig.page.json", "--noEmit", "false", "--rootDir", ROOT, ...WHOLE];
   for (const project of [["tsconfig.build.json"], page]) {
     const args = [compiler, "-p", ...project, "--outDir", out];
@@ -69,8 +69,8 @@ function copyAssets(out: string): void {
 }
 
 /**
- * tsc emits package.json because it is imported for the version. Other fields are removed, also the
- * name, by which the program finds the folder of its package.
+ * Trims the package.json that tsc emits because the code imports it for the version. The name is
+ * removed too, since the program finds its package folder by the manifest with that name.
  */
 function trimManifest(file: string): void {
   if (!existsSync(file)) return;
@@ -83,10 +83,11 @@ function finish(file: string): void {
   const rewritten = rewriteModuleUrls(text);
   if (rewritten !== text) writeFileSync(file, rewritten);
   for (const path of sourcePaths(rewritten)) {
-    fail(`${file} names ${path}: write new URL("${path}", import.meta.url)`);
+    fail(`${file} refers to the source file ${path}; use new URL("${path}", import.meta.url)`);
   }
   for (const path of moduleUrls(rewritten)) {
-    if (!existsSync(resolve(dirname(file), path))) fail(`${file}: there is no ${path} beside it`);
+    if (!existsSync(resolve(dirname(file), path)))
+      fail(`${file} refers to ${path}, which does not exist`);
   }
 }
 

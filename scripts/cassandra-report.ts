@@ -1,6 +1,6 @@
-// Measures a cluster of ringbench and one of Cassandra, one after the other on this machine: three
-// nodes each and the same records, warmed up for five minutes. Both are at `memory`, which is what
-// Cassandra promises as its makers set it up.
+// Measures a ringbench cluster and then a Cassandra cluster on this machine. Each has three nodes
+// and the same records, and is warmed up for five minutes. Both run at durability `memory`, which
+// is what Cassandra guarantees in its default configuration.
 //
 // `npm run -s cassandra:report` takes 13 minutes on an otherwise idle machine.
 
@@ -17,13 +17,13 @@ const SHAPE = { recordcount: 20_000, fieldcount: 1, fieldlength: 100 };
 
 const AT_MEMORY = ["--durability", "memory"];
 
-/** How each store is started, and how a client names it. */
+/** The command that starts each store, and the flag that passes its address to a client. */
 const STORES = {
   "ringbench, lsm": { up: ["cluster", "up", "--engine", "lsm", ...AT_MEMORY], flag: "--cluster" },
   cassandra: { up: ["stores", "up", "cassandra", ...AT_MEMORY], flag: "--store" },
 } as const;
 
-/** CPU time that a process and all its descendants have used so far. */
+/** Returns the CPU time that a process and all its descendants have used so far. */
 function cpuSecondsOf(pid: number): number {
   const { stdout } = spawnSync("ps", ["-eo", "pid=,ppid=,cputimes="], { encoding: "utf8" });
   const all = stdout
@@ -74,6 +74,6 @@ async function measure(store: keyof typeof STORES): Promise<void> {
   }
 }
 
-console.log("| store | operations/s | p50 ms | p99 ms | errors | CPU µs per operation, servers |");
+console.log("| store | operations/s | p50 ms | p99 ms | errors | server CPU µs per operation |");
 console.log("|---|---|---|---|---|---|");
 for (const store of Object.keys(STORES) as (keyof typeof STORES)[]) await measure(store);

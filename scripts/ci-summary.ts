@@ -1,7 +1,7 @@
-// Prints the last line of a CI run: the sums over Vitest's JSON reports, one for each tier.
+// Prints the last line of a CI run: the totals of Vitest's JSON reports, one report per test tier.
 //
-// Each of these counts as one failure: a test file that could not be loaded, a report that is
-// missing or incomplete, and a report in which no test ran.
+// Each of the following counts as one failure: a test file that could not be loaded, a report that
+// is missing or incomplete, and a report in which no test ran.
 
 import { readFileSync } from "node:fs";
 
@@ -28,7 +28,7 @@ function countTests(file: string): Counts {
   try {
     run = JSON.parse(readFileSync(file, "utf8")) as TestRun;
   } catch (error) {
-    process.stderr.write(`${file} could not be read: ${(error as Error).message}\n`);
+    process.stderr.write(`cannot read ${file}: ${(error as Error).message}\n`);
     return { passed: 0, failed: 1, skipped: 0 };
   }
   const unloaded = run.testResults.filter(

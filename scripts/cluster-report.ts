@@ -1,9 +1,10 @@
-// Measures clusters of three processes on this machine: with streams between nodes and with one
-// call per request, on two engines, with large values, at half of the highest rate, at an even
-// rate while stores flush and compact, and with ten times the possible load. For comparison it
-// measures a bare exchange of the same messages, and durable writes in etcd if it is installed.
+// Measures three-process clusters on this machine: with streams between nodes and with one gRPC
+// call per request, on two engines, with large values, at half the maximum throughput, at a
+// constant rate while the stores flush and compact, and under tenfold overload. For comparison, it
+// also measures a minimal cluster (bare-cluster.ts), and durable writes in etcd if etcd is
+// installed.
 //
-// `npm run -s cluster:report` takes 17 minutes on an otherwise idle machine. Parts can be chosen:
+// `npm run -s cluster:report` takes 17 minutes on an otherwise idle machine. To select parts:
 // `npm run -s cluster:report -- engines share even values neighbours overload durable`.
 
 import { spawn } from "node:child_process";
@@ -32,7 +33,7 @@ type Properties = Readonly<Record<string, string | number>>;
 interface Row {
   readonly opsPerSec: number;
   readonly errors: number;
-  /** With a target rate, from the time at which an operation was due. */
+  /** With a target rate, latency is measured from the operation's scheduled start. */
   readonly latencyNs: Readonly<Record<"p50" | "p99" | "p999" | "max", number>>;
   readonly operations: number;
   readonly notes: readonly string[];
@@ -53,7 +54,7 @@ interface Started {
   readonly homes: readonly string[];
 }
 
-/** Starts a cluster of three and loads it, calls `use`, and stops the cluster. */
+/** Starts a three-node cluster, loads the records, calls `use`, and stops the cluster. */
 async function withCluster(
   up: readonly string[],
   shape: Properties,
@@ -65,7 +66,7 @@ async function withCluster(
   try {
     const line = await new Promise<string>((resolve, reject) => {
       cluster.stdout!.once("data", (chunk) => resolve(String(chunk)));
-      void ended.then(() => reject(new Error(`no cluster started with ${up.join(" ")}`)));
+      void ended.then(() => reject(new Error(`the cluster did not start with ${up.join(" ")}`)));
     });
     const nodes: readonly { id: string; address: string }[] = JSON.parse(line).nodes;
     const { address } = nodes[0]!;
@@ -120,7 +121,7 @@ async function compareEngines(): Promise<void> {
   head(
     `YCSB B, ${VALUE_BYTES} B, N=3, QUORUM, durability os`,
     "engine",
-    "between nodes",
+    "replica calls",
     ...figures,
   );
   for (const engine of ["memory", "lsm"]) {
@@ -132,30 +133,31 @@ async function compareEngines(): Promise<void> {
         print(engine, "streams", clients, ...cellsOf(row));
       }
       const target = Math.floor(top / 2);
-      // After a cold start, half a second of unoptimized code would determine the p99.
+      // Without a warm-up, half a second of unoptimised code would determine the p99.
       const half = await run(1024, { ...READS, operationcount: 10 * target, target }, 3 * target);
-      print(engine, "streams", `${round(target)} a second are sent`, ...cellsOf(half));
+      print(engine, "streams", `target ${round(target)} ops/s`, ...cellsOf(half));
     });
     await withCluster(["--engine", engine, "--replica-calls", "unary"], shape, async (run) => {
       const row = await run(IN_FLIGHT, { ...READS, operationcount: 20_000 });
-      print(engine, "a call each", IN_FLIGHT, ...cellsOf(row));
+      print(engine, "unary", IN_FLIGHT, ...cellsOf(row));
     });
   }
   const of = { records: RECORDS, valueBytes: VALUE_BYTES, operations: OPERATIONS };
   const rates = await measureBare({ ...of, readShare: READS.readproportion }, CLIENTS);
   rates.forEach((rate, i) => {
-    print("a Map, and no more", "streams", CLIENTS[i]!, round(rate), "", "", 0);
+    print("bare cluster", "streams", CLIENTS[i]!, round(rate), "", "", 0);
   });
 }
 
 const PAIRS = 5;
 
 /**
- * How much of the bare exchange's rate is left, in runs that take turns. Both first do as many
- * operations as are measured: otherwise V8 would still compile the larger program.
+ * Measures ringbench's throughput as a fraction of the bare cluster's, in alternating runs. Both
+ * warm up with as many operations as are measured; otherwise V8 would still be compiling the larger
+ * program.
  */
 async function compareWithBare(): Promise<void> {
-  head(`Beside bare messages, ${IN_FLIGHT} in flight`, "memory", "a Map, and no more", "share");
+  head(`Compared with the bare cluster, ${IN_FLIGHT} in flight`, "memory", "bare cluster", "ratio");
   const shape = { recordcount: RECORDS, fieldlength: VALUE_BYTES };
   const of = { records: RECORDS, valueBytes: VALUE_BYTES, operations: OPERATIONS };
   const shares: number[] = [];
@@ -169,28 +171,29 @@ async function compareWithBare(): Promise<void> {
       print(round(opsPerSec), round(bare!), shares.at(-1)!.toFixed(2));
     });
   }
-  console.log(`\nMedian share: ${shares.sort((a, b) => a - b)[PAIRS >> 1]!.toFixed(2)}`);
+  console.log(`\nMedian ratio: ${shares.sort((a, b) => a - b)[PAIRS >> 1]!.toFixed(2)}`);
 }
 
 const EVEN = { perSecond: 1500, seconds: 120, warmupSeconds: 5, records: 1000, valueBytes: 1000 };
-/** Operations that find the highest rate afterwards. */
+/** The number of operations used to measure the maximum throughput afterwards. */
 const EVEN_TOP_OPERATIONS = 60_000;
 
-/** The tables of `lsm` below a folder. */
+/** Lists the SSTable files of `lsm` under a folder. */
 function tablesIn(dir: string): string[] {
   const names = readdirSync(dir, { recursive: true, encoding: "utf8" });
   return names.filter((name) => name.endsWith(".sst"));
 }
 
 /**
- * Looks for pauses. Load and warm-up fill less than a memtable, so the first flush is measured too.
- * Tables that were seen show that a node flushed, and those that are gone that it compacted.
+ * Detects stalls at a constant rate. The load phase and the warm-up write less than one memtable,
+ * so the first flush is measured too. A table that appears shows that a node flushed, and a table
+ * that disappears shows that it compacted.
  */
 async function measureEvenRate(): Promise<void> {
   const { perSecond, seconds, warmupSeconds, records, valueBytes } = EVEN;
-  const title = `lsm, ${round(perSecond)} a second for ${seconds} s, half of them writes`;
+  const title = `lsm, ${round(perSecond)} ops/s for ${seconds} s, 50% writes`;
   const times = ["p50 ms", "p99 ms", "p99.9 ms", "max ms"];
-  head(title, "operations/s", ...times, "errors", "tables seen, by node", "of them compacted");
+  head(title, "operations/s", ...times, "errors", "tables created per node", "tables compacted");
   const shape = { recordcount: records, fieldlength: valueBytes };
   await withCluster(["--engine", "lsm"], shape, async (run, { homes }) => {
     const seen = homes.map(() => new Set<string>());
@@ -212,10 +215,10 @@ async function measureEvenRate(): Promise<void> {
     const ms = [p50, p99, p999, max].map((ns) => (ns / 1e6).toFixed(1));
     const tables = seen.map(({ size }) => size);
     print(round(opsPerSec), ...ms, errors, tables.join(", "), gone.join(", "));
-    // Inserts would meet their keys again, and leave siblings.
+    // A second run of inserts would write the same keys again and create siblings.
     const updates = { ...mix, updateproportion: 0.5, insertproportion: 0 };
     const top = await run(IN_FLIGHT, { ...updates, operationcount: EVEN_TOP_OPERATIONS });
-    console.log(`\nHighest rate with half of them updates: ${round(top.opsPerSec)} a second`);
+    console.log(`\nMaximum throughput with 50% updates: ${round(top.opsPerSec)} ops/s`);
   });
 }
 
@@ -242,7 +245,7 @@ async function compareWithEtcd(): Promise<void> {
     });
   }
   if (!hasEtcd()) {
-    console.log("\netcd is not installed (Debian: etcd-server): its row is left out.");
+    console.log("\netcd is not installed (Debian: etcd-server), so its row is omitted.");
     return;
   }
   const settings = { writes: DURABLE_WRITES, valueBytes: VALUE_BYTES, inFlight: IN_FLIGHT };
@@ -250,24 +253,31 @@ async function compareWithEtcd(): Promise<void> {
   print("etcd", IN_FLIGHT, round(opsPerSec), p50Ms.toFixed(2), p99Ms.toFixed(2), 0);
 }
 
-/** The rate leaves the machine idle time, so delays are caused by the other clients. */
+/** The target rate does not saturate the machine, so any delay is caused by the bad clients. */
 async function measureBesideBadClients(): Promise<void> {
-  head("1,000 requests a second", "others", "operations/s", "p50 ms", "p99 ms", "errors");
+  head("1,000 requests per second", "bad clients", "operations/s", "p50 ms", "p99 ms", "errors");
   const shape = { recordcount: RECORDS, fieldlength: VALUE_BYTES };
   await withCluster(["--engine", "memory"], shape, async (run, { address }) => {
     const calm = { ...READS, operationcount: 10_000, target: 1000 };
-    print("nobody", ...cellsOf(await run(64, calm)));
+    print("none", ...cellsOf(await run(64, calm)));
     const bad = spawn(process.execPath, [BAD_CLIENTS, address], { stdio: "ignore" });
-    print("silent, malformed, too large", ...cellsOf(await run(64, calm)));
+    print("silent, malformed and oversized requests", ...cellsOf(await run(64, calm)));
     bad.kill("SIGKILL");
-    print("gone again", ...cellsOf(await run(64, calm)));
+    print("none (after they stopped)", ...cellsOf(await run(64, calm)));
   });
 }
 
 /** The rate counts successful operations only. */
 async function measureOverload(): Promise<void> {
-  const figures = ["done a second", "of", "failed", "p50 ms until then", "p99 ms", "notes"];
-  head("Clients that ask at once", "in flight", ...figures);
+  const figures = [
+    "successful ops/s",
+    "operations",
+    "failed",
+    "time to failure, p50 ms",
+    "p99 ms",
+    "notes",
+  ];
+  head("Overload by concurrent clients", "in flight", ...figures);
   const shape = { recordcount: RECORDS, fieldlength: VALUE_BYTES };
   await withCluster(["--engine", "memory"], shape, async (run) => {
     for (const clients of [1024, 10_240, 41_000, IN_FLIGHT]) {
@@ -298,6 +308,6 @@ if (unknown === undefined) {
     if (asked.length === 0 || asked.includes(name)) await part();
   }
 } else {
-  console.error(`there is no part ${unknown}: give ${Object.keys(PARTS).join(", ")}`);
+  console.error(`unknown part "${unknown}"; expected one of ${Object.keys(PARTS).join(", ")}`);
   process.exitCode = 64;
 }

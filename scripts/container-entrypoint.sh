@@ -1,14 +1,14 @@
 #!/bin/bash
-# Runs the command of the container, and then gives root's new files in the working folder to the
-# owner of that folder. Under Docker, and Podman as root, they would belong to root on the host.
-# Nothing tells which process has created a file, so this includes those that another process of
-# root creates there during the run.
+# Runs the command of the container, then changes the owner of root's new files in the working
+# folder to the folder's owner. Under Docker and rootful Podman, they would otherwise belong to root
+# on the host. There is no way to know which process created a file, so this includes files that
+# another root process creates there during the run.
 #
-# The command itself stays root, because control groups and network namespaces need that.
+# The command itself runs as root, which control groups and network namespaces require.
 
 owner=$(stat -c %u:%g .)
-# Without root on the host, the user's own files appear as root's, and need no change
-# (Docker's manual, "UID/GID mapping"). With --user they are the user's from the start.
+# In a rootless container, the user's own files appear as root's and need no change
+# (Docker's manual, "UID/GID mapping"). With --user, new files already belong to the user.
 case ${owner%:*} in 0 | "$(id -u)") exec "$@" ;; esac
 
 # Prints device:inode and path of root's files, without following symbolic links.
@@ -16,13 +16,13 @@ list_files() {
   find . -xdev -user "$(id -u)" "$@" -printf '%D:%i %p\0'
 }
 
-# An inode identifies an old file even after it was changed or renamed, which its times do not.
+# Unlike timestamps, an inode identifies an existing file even after it is changed or renamed.
 declare -A existed
 while IFS= read -r -d '' entry; do
   existed[${entry%% *}]=1
 done < <(list_files)
 
-# A file with several hard links may also have a name outside of the folder.
+# Files with several hard links are skipped, since they may also have a name outside the folder.
 list_new_files() {
   list_files \( -type d -o -links 1 \) | while IFS= read -r -d '' entry; do
     [ -n "${existed[${entry%% *}]}" ] || printf '%s\0' "${entry#* }"
@@ -44,5 +44,5 @@ done
 
 set -o pipefail
 list_new_files | xargs -0 -r chown -h "$owner" ||
-  echo "ringbench: some new files could not be given to $owner: run chown on the host" >&2
+  echo "ringbench: cannot change the owner of some new files to $owner; run chown on the host" >&2
 exit $code

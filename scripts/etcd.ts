@@ -1,5 +1,5 @@
-// Starts three etcd members on this machine and measures puts: a durable, linearizable store to
-// compare with.
+// Starts three etcd members on this machine and measures puts. etcd serves as a durable,
+// linearizable reference for the cluster report.
 
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,7 +19,7 @@ export interface PutFigures {
 }
 
 export interface PutSettings {
-  /** Number of writes, each to another key. */
+  /** Number of writes, each to a different key. */
   readonly writes: number;
   readonly valueBytes: number;
   /** Number of concurrent writes, over one connection to each member. */

@@ -1,9 +1,10 @@
-// Tests the gate with real runs on this machine: one pair compares a version with itself, the other
-// with a copy that has a known slowdown. Exits 0 only if the slowdown is called regressed and the
-// first pair is not.
+// Tests the regression gate with real runs on this machine. One comparison is of a version with
+// itself, the other with a copy that has a known slowdown. Exits with 0 only if the gate reports a
+// regression for the slowdown, and none for the identical versions.
 //
-// `npm run -s gate:selftest` takes two minutes on an idle machine. `-- --slowdown 0` switches the
-// slowdown off and must exit 1; `-- --pairs 30` counts the verdicts of 30 pairs of each kind.
+// `npm run -s gate:selftest` takes two minutes on an idle machine. `-- --slowdown 0` disables the
+// slowdown and must exit with 1; `-- --pairs 30` counts the verdicts of 30 comparisons of each
+// kind.
 
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -35,15 +36,17 @@ const pairs = Number(values.pairs);
 const maxRuns = Number(values.runs);
 const core = values.core === undefined ? undefined : Number(values.core);
 if (!(pairs >= 1 && maxRuns >= 6 && Number(values.slowdown) >= 0)) {
-  process.stderr.write("usage: --slowdown 0.2, --pairs 1 or more, --runs 6 or more\n");
+  process.stderr.write(
+    "usage: [--slowdown FRACTION (>= 0)] [--pairs N (>= 1)] [--runs N (>= 6)]\n",
+  );
   process.exit(64);
 }
 const interrupt = new AbortController();
-// The folder is shared with concurrent runs, and `DataDir` keeps them from removing its data.
+// The folder is shared with concurrent runs; `DataDir` prevents them from removing this run's data.
 const room = new DataDir(path.join(HOME, "results"));
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => interrupt.abort());
 
-/** @param slowdown of head; 0.2 makes it a fifth slower */
+/** @param slowdown the slowdown of head relative to base; 0.2 makes it 20% slower */
 async function verdictOn(slowdown: string): Promise<GateVerdict> {
   let runs = 0;
   const runOf = (slower: string) => {
@@ -63,7 +66,7 @@ async function verdictOn(slowdown: string): Promise<GateVerdict> {
   });
   if (judgement === undefined) process.exit(130);
   if (pairs === 1) process.stdout.write(judgementText(judgement));
-  else process.stdout.write(`slower by ${slowdown}: ${judgement.verdict}, ${runs} runs of each\n`);
+  else process.stdout.write(`slowdown ${slowdown}: ${judgement.verdict}, ${runs} runs per side\n`);
   return judgement.verdict;
 }
 
@@ -76,11 +79,11 @@ for (let pair = 0; pair < pairs; pair++) {
 const found = slowed.filter((verdict) => verdict === "regressed").length;
 const alarms = same.filter((verdict) => verdict === "regressed").length;
 process.stdout.write(
-  `the same version twice: ${same.at(-1)}; slower by ${values.slowdown}: ${slowed.at(-1)}\n`,
+  `identical versions: ${same.at(-1)}; slowdown ${values.slowdown}: ${slowed.at(-1)}\n`,
 );
 if (pairs > 1) {
   process.stdout.write(
-    `${found} of ${pairs} slowdowns found, ${alarms} of ${pairs} false alarms\n`,
+    `${found} of ${pairs} slowdowns detected, ${alarms} of ${pairs} false alarms\n`,
   );
 }
 process.exitCode = found === pairs && alarms === 0 ? 0 : 1;

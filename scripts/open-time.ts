@@ -1,9 +1,9 @@
-// Measures how long an engine takes to open after a clean close, and its memory afterwards.
+// Measures how long an engine takes to open after a clean close, and its memory usage afterwards.
 //
 //   npm run -s bench:open ENGINE RECORDS [CACHE_BYTES]
 //
-// Steps: one process fills an empty folder (keys of 16 bytes in scattered order, values of 100) and
-// closes it; another opens it three times, and reads one key after each.
+// One process fills an empty store (16-byte keys in scattered order, 100-byte values) and closes
+// it. Then three processes in turn open the store and read one key.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -24,7 +24,7 @@ async function fill(engineName: string, dir: string, records: number, cacheBytes
   const engine = await openEngine(engineName, { dir, cacheBytes });
   const value = new Uint8Array(100);
   for (let i = 0; i < value.length; i++) value[i] = i < 50 ? Math.imul(i, 0x9e3779b1) >>> 24 : 0;
-  // This step has no common divisor with the count, so every key is visited once.
+  // The step is coprime with the record count, so every key is visited once.
   const step = 7_368_787;
   for (let i = 0; i < records; i++) {
     value[0] = i;
@@ -39,7 +39,8 @@ async function open(engineName: string, dir: string, records: number, cacheBytes
   const engine = await openEngine(engineName, { dir, cacheBytes });
   const openNs = systemClock.now() - startNs;
   const value = await engine.get(keyOf(records >>> 1));
-  if (value === undefined) throw new Error("a key is missing");
+  if (value === undefined)
+    throw new Error("a key that was written is missing after reopening the store");
   const rssMiB = Math.round(process.memoryUsage.rss() / MIB);
   console.log(`${engineName}: ${records} records opened in ${(openNs / 1e6).toFixed(0)} ms,`);
   console.log(`  resident memory ${rssMiB} MiB; ${JSON.stringify(engine.stats().recovery)}`);
@@ -64,7 +65,7 @@ else {
         join(room, "data"),
       ];
       const { status } = spawnSync(process.execPath, args, { stdio: "inherit" });
-      if (status !== 0) throw new Error(`${each} ended with ${status}`);
+      if (status !== 0) throw new Error(`the ${each} phase exited with code ${status}`);
     }
   } finally {
     rmSync(room, { recursive: true, force: true });

@@ -1,7 +1,7 @@
-// Finds the commands of a documentation page that measure and write a result.
+// Finds the commands in a documentation page that run a benchmark and write a result.
 
 export interface PageCommand {
-  /** The heading above it. */
+  /** The nearest heading above the command. */
   readonly heading: string;
   /** The arguments of ringbench. */
   readonly words: readonly string[];
@@ -9,7 +9,7 @@ export interface PageCommand {
 
 const MEASURING = ["engines", "choose", "quorum", "ycsb"];
 
-/** Commands stand in indented lines, which go on after a backslash, and may end in a comment. */
+/** Commands are indented lines, which continue after a backslash and may end in a comment. */
 export function commandsIn(page: string): PageCommand[] {
   let heading = "";
   return page
@@ -23,16 +23,18 @@ export function commandsIn(page: string): PageCommand[] {
     });
 }
 
-/** What a machine has beside ringbench. */
+/** The optional programs and the data folder of this machine. */
 export interface Programs {
-  /** The folder of the rivals (docs/rivals.md); undefined if they are not built. */
+  /** The folder of the third-party benchmark programs (docs/rivals.md); undefined if not built. */
   readonly rivals: string | undefined;
   readonly hasDbBench: boolean;
-  /** The folder for stores that one command leaves to the next. */
+  /** The folder for stores that one command creates and the next one reuses. */
   readonly dataDir: string;
 }
 
-/** The words for this machine, and the programs that are left out since it lacks them. */
+/**
+ * Adapts the arguments to this machine, and lists the programs omitted because they are missing.
+ */
 export function fitted(given: readonly string[], { rivals, hasDbBench, dataDir }: Programs) {
   const words: string[] = [];
   const lacking = new Set<string>();
@@ -40,7 +42,7 @@ export function fitted(given: readonly string[], { rivals, hasDbBench, dataDir }
     const word = given[i]!;
     if (word === "--rival") {
       const command = given[++i]!;
-      if (rivals === undefined) lacking.add("the rivals");
+      if (rivals === undefined) lacking.add("the rival programs");
       else words.push(word, command.replace(/^\S*\//, `${rivals}/`));
     } else if (word.startsWith("--db-bench") && !hasDbBench) {
       lacking.add("db_bench");
@@ -48,5 +50,5 @@ export function fitted(given: readonly string[], { rivals, hasDbBench, dataDir }
     } else if (given[i - 1] === "--dir") words.push(dataDir);
     else if (word !== "--json") words.push(word);
   }
-  return { words, lacking: [...lacking] };
+  return { args: words, missing: [...lacking] };
 }

@@ -3,7 +3,7 @@
 //   npm run -s path:put -- [put | get]
 //
 // It starts a cluster of one node with `lsm` in this process and calls it through gRPC. Steps:
-//  1. Some requests warm the node up, so that one-time initialization is not counted.
+//  1. A few requests warm the node up, so that one-time initialization is not counted.
 //  2. V8 counts the calls of all functions during each of several more requests.
 //  3. A file is on the path if one of its functions was called during every request, which excludes
 //     timers of the node.
@@ -27,7 +27,7 @@ import { Random } from "../workloads/random.ts";
 
 const WARM_UP = 20;
 const COUNTED = 10;
-/** The search for a free port starts here; runs side by side start at different ones. */
+/** The search for a free port starts here; concurrent runs start at different ports. */
 const FIRST_PORT = 20_000 + (process.pid % 20_000);
 const ROOT = path.join(import.meta.dirname, "..");
 const COUNTED_FOLDERS = /^(cluster|engines)\//;
@@ -72,7 +72,7 @@ function ask(client: Client, name: "Put" | "Get", request: object): Promise<void
   });
 }
 
-/** The functions called since the previous call of this function, by file. */
+/** Returns the names of the functions called since the previous call of this function, by file. */
 async function calledFunctions(session: inspector.Session): Promise<Map<string, Set<string>>> {
   const { result } = await session.post("Profiler.takePreciseCoverage");
   const called = new Map<string, Set<string>>();

@@ -1,6 +1,6 @@
-// npm runs this before it packs, links, or installs the package from a git address, which builds
-// `dist/`. It is plain JavaScript, because the installed Node may be too old for TypeScript, and
-// the packages that provide another one may be missing.
+// Builds `dist/`. npm runs this script before it packs or links the package, or installs it from a
+// git URL. It is plain JavaScript, because the system's Node may be too old for TypeScript, and
+// the packages that provide a newer Node may be missing.
 //
 // npm also runs it after `npm ci` or `npm install` in a clone. Nothing is built then, since
 // ringbench runs from its sources there. It only checks that ringbench can run on this system.
@@ -45,8 +45,8 @@ function findNode() {
   if (!existsSync(INSTALLED_NODE)) return undefined;
   const attempt = spawnSync(INSTALLED_NODE, ["-e", "0"], { encoding: "utf8" });
   if (attempt.status === 0) return INSTALLED_NODE;
-  // If the loader of a program is missing, BusyBox's sh and dash take the next `node` on the PATH.
-  // That one then runs this file and all other scripts, and is sufficient if it is new enough.
+  // If the loader of a program is missing, BusyBox's sh and dash run the next `node` on the PATH.
+  // That Node then runs this file and all other scripts, which is fine if it is new enough.
   const isReplaced =
     !process.argv.includes("--node-failed") &&
     Number.parseInt(process.versions.node, 10) >= NODE_VERSION_MIN;
@@ -54,7 +54,7 @@ function findNode() {
     fail(`ENGINE_UNAVAILABLE: the Node that npm installed cannot start: ${explain(attempt)}`);
   }
   process.stderr.write(
-    `ringbench: the Node that npm installed cannot start, so Node ${process.versions.node} of this system is used (docs/platforms.md)\n`,
+    `ringbench: the Node that npm installed cannot start, so the system's Node ${process.versions.node} is used (docs/platforms.md)\n`,
   );
   return process.execPath;
 }
@@ -65,27 +65,27 @@ function explain({ error, stderr, status, signal }) {
   // ENOENT for an existing program means that its loader is missing (execve(2)). With Alpine's
   // gcompat, musl's loader fails instead (https://github.com/FilenCloudDienste/filen-cli/issues/281).
   if (error?.code === "ENOENT" || /^Error (relocating|loading shared library) /m.test(stderr)) {
-    return `it needs glibc, which this system lacks (Alpine has musl); ${useOwnNode}`;
+    return `it requires glibc, which this system does not have (Alpine uses musl); ${useOwnNode}`;
   }
-  // Official binaries need it since Node 25 (https://github.com/nodejs/node/pull/60484).
+  // Official binaries require libatomic since Node 25 (https://github.com/nodejs/node/pull/60484).
   if (stderr?.includes("libatomic.so")) {
-    return "it needs the library libatomic; run `apt-get install libatomic1` (Debian, Ubuntu) or `dnf install libatomic` (Fedora, RHEL) as root, then `npm ci` again";
+    return "it requires libatomic; run `apt-get install libatomic1` (Debian, Ubuntu) or `dnf install libatomic` (Fedora, RHEL) as root, then `npm ci` again";
   }
   const firstLine = error?.message ?? stderr.trim().split("\n")[0];
-  return `${firstLine || `it ended with ${signal ?? `exit code ${status}`}`}; ${useOwnNode}`;
+  return `${firstLine || `it terminated with ${signal ?? `exit code ${status}`}`}; ${useOwnNode}`;
 }
 
 function build(node) {
   if (node === undefined || !existsSync("node_modules/typescript")) {
     fail(
-      "the package cannot be built without its development packages: run `npm ci` in a clone, then `npm pack` or `npm install --global .` there",
+      "cannot build the package without its development dependencies; run `npm ci` in a clone, then `npm pack` or `npm install --global .` there",
     );
   }
   const { status } = spawnSync(node, ["scripts/build.ts"], { stdio: "inherit" });
   process.exitCode = status ?? 1;
 }
 
-/** Prints one line and ends the process. */
+/** Prints one line and exits with code 1. */
 function fail(message) {
   writeSync(process.stderr.fd, `ringbench: ${message}\n`);
   process.exit(1);

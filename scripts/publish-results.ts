@@ -1,8 +1,9 @@
-// Measures the tables of docs/results.md by the commands that stand there, and publishes each
-// result in results/site/: `npm run -s results:publish -- [--by NAME] [--list] [WORD...]`.
+// Runs the commands listed in docs/results.md to measure its tables, and publishes each result to
+// results/site/: `npm run -s results:publish -- [--by NAME] [--list] [FILTER...]`.
 //
-// Words choose the tables whose headings have one of them; all take some hours. RINGBENCH_RIVALS
-// names the folder of the rivals. Tables that other scripts measure have no result to publish.
+// Filters select the tables whose heading contains one of them; measuring all tables takes several
+// hours. RINGBENCH_RIVALS is the folder of the third-party benchmark programs (docs/rivals.md).
+// Tables that other scripts measure have no result to publish.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -38,7 +39,9 @@ const commands = commandsIn(fs.readFileSync(PAGE, "utf8")).filter(({ heading }) 
   return positionals.length === 0 || positionals.some((word) => heading.includes(word));
 });
 if (commands.length === 0) {
-  console.error(`no table has ${positionals.join(" or ")} in its heading: see --list`);
+  console.error(
+    `no table heading contains ${positionals.join(" or ")}; use --list to see the headings`,
+  );
   process.exit(64);
 }
 fs.mkdirSync("results", { recursive: true });
@@ -48,10 +51,10 @@ const programs = {
   hasDbBench: spawnSync("db_bench", ["--version"]).error === undefined,
   dataDir: path.join(room, "data"),
 };
-// The command that runs ends by itself, with 130.
+// On Ctrl-C, the running command receives the signal too and exits with code 130.
 process.on("SIGINT", () => {});
 for (const [i, { heading, words: given }] of commands.entries()) {
-  const { words, lacking } = fitted(given, programs);
+  const { args: words, missing: lacking } = fitted(given, programs);
   const without = lacking.length === 0 ? "" : ` (without ${lacking.join(" and ")})`;
   console.log(`[${i + 1}/${commands.length}] ${heading}${without}\n    ${formatCommand(words)}`);
   if (values.list) continue;

@@ -1,5 +1,6 @@
-// The scenario of riak_core's claim tests (typical_scenarios_tests), from one node to sixteen with
-// n 4, and the moves of riak_core's own algorithm.
+// The scenario of riak_core's partition claim tests (typical_scenarios_tests), which grows a
+// cluster from one node to sixteen with N=4, and the number of moves that riak_core's algorithm
+// makes.
 
 /** Number of nodes in each rack, by step. */
 export const RIAK_STEPS: readonly (readonly number[])[] = [

@@ -1,5 +1,5 @@
 // Compares the two placement strategies of the ring: `npm run -s ring:report` prints the tables of
-// docs/ring.md in full. Equal seeds give equal tables, except for the times.
+// docs/ring.md in full. The tables are deterministic, except for the timings.
 
 import { fixedPartitions } from "../cluster/ring/fixed-partitions.ts";
 import { idealShare, movedShare, plan, type RingPlan } from "../cluster/ring/plan.ts";
@@ -17,9 +17,9 @@ const SEEDS = [1, 2, 3];
 const STRATEGIES: readonly (readonly [string, RingStrategy])[] = [
   ["fixed-partitions, 1024", fixedPartitions(1024)],
   ["fixed-partitions, 8192", fixedPartitions(8192)],
-  ["random-tokens, 4 a node", randomTokens(4)],
-  ["random-tokens, 16 a node", randomTokens(16)],
-  ["random-tokens, 64 a node", randomTokens(64)],
+  ["random-tokens, 4 per node", randomTokens(4)],
+  ["random-tokens, 16 per node", randomTokens(16)],
+  ["random-tokens, 64 per node", randomTokens(64)],
 ];
 
 /** Creates nodes of capacity 1 in one data centre; `counts` is the number of nodes per rack. */
@@ -37,7 +37,7 @@ const CENTRES = [...EVEN.slice(0, 12), ...racksOf([2, 2, 2, 2], "b"), ...racksOf
 
 const CLUSTERS: readonly (readonly [string, readonly RingNode[], PlacementRules])[] = [
   ["24 equal nodes, 6 racks", EVEN, RULES],
-  ["24 nodes of 25 to 175 %", WEIGHTED, RULES],
+  ["24 nodes, capacity 25 to 175 %", WEIGHTED, RULES],
   ["3 data centres, 24 nodes", CENTRES, { replicas: { a: 2, b: 3, c: 2 } }],
 ];
 
@@ -76,15 +76,15 @@ function printBalance(): void {
       ];
     }),
   );
-  const head = ["cluster", "strategy", "vnodes", "owned / due", "copies / due"];
-  print("Balance of a first plan", [...head, "violations (node, rack, dc)", "plan, ms"], rows);
+  const head = ["cluster", "strategy", "vnodes", "ownership / fair share", "replicas / fair share"];
+  print("Balance of the initial plan", [...head, "violations (node, rack, dc)", "plan, ms"], rows);
 }
 
 const CHANGES: readonly (readonly [string, readonly RingNode[]])[] = [
   ["a node joins", [...EVEN, { id: "new", capacity: 1, rack: "rack0", dc: "a" }]],
   ["a node leaves", EVEN.slice(1)],
   ["a node is replaced", [{ ...EVEN[0]!, id: "new" }, ...EVEN.slice(1)]],
-  ["a node doubles", [{ ...EVEN[0]!, capacity: 2 }, ...EVEN.slice(1)]],
+  ["a node doubles its capacity", [{ ...EVEN[0]!, capacity: 2 }, ...EVEN.slice(1)]],
   ["a rack of four joins", [...EVEN, ...racksOf([0, 0, 0, 0, 0, 0, 4])]],
   ["a rack of four leaves", EVEN.slice(4)],
 ];
@@ -106,8 +106,18 @@ function printChanges(): void {
       ];
     }),
   );
-  const head = ["change of 24 nodes", "strategy", "moved", "has to move", "copies / due after"];
-  print("What a change moves", [...head, "violations (node, rack)", "plan, ms"], rows);
+  const head = [
+    "change to 24 nodes",
+    "strategy",
+    "moved",
+    "minimum to move",
+    "replicas / fair share afterwards",
+  ];
+  print(
+    "Data moved by a membership change",
+    [...head, "violations (node, rack)", "plan, ms"],
+    rows,
+  );
 }
 
 function printScenario(): void {
@@ -132,8 +142,8 @@ function printScenario(): void {
       (ms / RIAK_STEPS.length).toFixed(0),
     ];
   });
-  const head = ["partitions", "moves step by step", "sum", "least", "riak_core", "ms a plan"];
-  print("From 1 to 16 nodes in 1 to 6 racks, n 4", head, rows);
+  const head = ["partitions", "moves per step", "total", "minimum", "riak_core", "ms per plan"];
+  print("From 1 to 16 nodes in 1 to 6 racks, N=4", head, rows);
 }
 
 function printGrowth(): void {
@@ -160,8 +170,12 @@ function printGrowth(): void {
       String,
     );
   });
-  const head = ["tokens a node", "40 nodes at once", "less 4", "and 4 again"];
-  print("Heaviest node, copies / due", [...head, "1 to 24 one by one", "bound"], rows);
+  const head = ["tokens per node", "40 nodes at once", "after removing 4", "after adding 4 back"];
+  print(
+    "Most loaded node, replicas / fair share",
+    [...head, "growing from 1 to 24", "bound"],
+    rows,
+  );
 }
 
 function printSpeed(): void {
@@ -186,11 +200,18 @@ function printSpeed(): void {
       ms.toFixed(1),
     ];
   });
-  const head = ["strategy", "look-up, ns", "list of a position, ns", "list of a key, ns"];
-  print("Speed on 24 nodes", [...head, "all lists, ms"], rows);
+  const head = [
+    "strategy",
+    "lookup, ns",
+    "preference list by position, ns",
+    "preference list by key, ns",
+  ];
+  print("Speed on 24 nodes", [...head, "building all lists, ms"], rows);
 }
 
-console.log(`Copies: 3 in one data centre, unless said. Seeds ${SEEDS.join(", ")}; medians.`);
+console.log(
+  `3 replicas in one data centre unless stated otherwise. Medians of seeds ${SEEDS.join(", ")}.`,
+);
 printBalance();
 printChanges();
 printScenario();

@@ -1,4 +1,4 @@
-// Starts the commands of this checkout for the reports that measure clusters.
+// Spawns the ringbench CLI of this checkout, for the report scripts that measure clusters.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -9,7 +9,7 @@ export function ringbench(...words: string[]): ChildProcess {
   return spawn(process.execPath, [MAIN, ...words], { stdio: ["ignore", "pipe", "ignore"] });
 }
 
-/** Resolves with all that the process prints, whatever its exit code. */
+/** Resolves with the complete standard output of the process, regardless of its exit code. */
 export async function outputOf(child: ChildProcess): Promise<string> {
   let text = "";
   child.stdout!.on("data", (chunk) => {

@@ -1,8 +1,8 @@
-// Prints the tables of docs/scaling.md, and that of growing clusters in docs/membership.md: the
-// cost of a cluster by number of nodes and data centres. Everything runs in virtual time, so the
-// same commit prints the same tables.
+// Prints the tables of docs/scaling.md, and the table on cluster size in docs/membership.md. They
+// show how the overhead of a cluster grows with the number of nodes and data centres. Everything
+// runs in virtual time, so the same commit prints the same tables.
 //
-// `npm run -s scaling:report` takes some minutes, most of them for a thousand members.
+// `npm run -s scaling:report` takes a few minutes, mostly for the cluster of 1,000 members.
 
 import { createKeyspace } from "../cluster/keyspace.ts";
 import { membershipSettings } from "../cluster/membership/settings.ts";
@@ -46,8 +46,8 @@ function printRing(): void {
       joined.imbalance.replicas.heaviest.toFixed(3),
     ];
   });
-  const head = ["nodes", "partitions", "the ring as text, bytes", "a join moves", "has to move"];
-  print("Ring", [...head, "heaviest node after it, copies / due"], rows);
+  const head = ["nodes", "partitions", "encoded ring, bytes", "moved by a join", "minimum to move"];
+  print("Ring", [...head, "most loaded node afterwards, replicas / fair share"], rows);
 }
 
 async function printMembership(): Promise<void> {
@@ -70,11 +70,15 @@ async function printMembership(): Promise<void> {
     ]);
   }
   const { probeIntervalMs } = membershipSettings("lan");
-  const head = ["nodes", "messages a node and second", "bytes", "a join is known to all"];
-  print(`Membership, probes every ${probeIntervalMs} ms`, [...head, "a death"], rows);
+  const head = ["nodes", "messages per node per second", "bytes", "time until all see a join"];
+  print(
+    `Membership, probes every ${probeIntervalMs} ms`,
+    [...head, "time until all see a failure"],
+    rows,
+  );
 }
 
-/** Datagrams delivered during a run of `requests` requests at a hundred per second. */
+/** Counts the datagrams delivered during a run of `requests` requests at 100 per second. */
 async function datagramsOf(
   centres: number,
   f: "get" | "put",
@@ -97,7 +101,7 @@ async function datagramsOf(
       ringNodes,
       partitions: 16,
       ask: { read: { level }, write: { level }, mode },
-      // Writes without a context would leave siblings, and the store would refuse them in the end.
+      // With siblings, writes without a context would accumulate until the store rejected them.
       keyspace: createKeyspace({ name: "data", replicas, conflicts: "lww" }),
       timeoutMs: 2000,
       attemptTimeoutMs: 2000,
@@ -125,8 +129,8 @@ async function printCentres(): Promise<void> {
     }
     rows.push(row);
   }
-  const head = ["data centres", "replicas of a key", "get at LOCAL_QUORUM", "at QUORUM"];
-  print("Datagrams a request", [...head, "put at LOCAL_QUORUM", "at QUORUM"], rows);
+  const head = ["data centres", "replicas per key", "get at LOCAL_QUORUM", "at QUORUM"];
+  print("Datagrams per request", [...head, "put at LOCAL_QUORUM", "at QUORUM"], rows);
 }
 
 printRing();

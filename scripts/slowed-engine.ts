@@ -1,27 +1,29 @@
-// An engine with a known slowdown, which the gate must find. RINGBENCH_SLOWDOWN=0.2 makes gets and
-// puts, and the time between them, a fifth longer. With 0 there is no delay, but the clock is still
-// read.
+// An engine with a known slowdown, which the regression gate must detect. RINGBENCH_SLOWDOWN=0.2
+// makes gets and puts, and the time between them, 20% longer. With 0 there is no delay, but the
+// clock is still read.
 
 import type { Engine, EngineModule } from "../engines/engine.ts";
 import { memoryModule } from "../engines/memory/memory.ts";
 import { systemClock } from "../engines/storage/machine.ts";
 
-/** A longer step was interrupted by another process, so it is not stretched. */
+/** A longer interval means that the process was preempted, so it is not stretched. */
 const INTERRUPTED_NS = 50_000;
-/** Shorter waits are added up, since reading the clock would take longer. */
+/** Shorter delays are accumulated, since reading the clock would take longer than the delay. */
 const PAID_AT_ONCE_NS = 20_000;
 
 export const engine: EngineModule = {
   ...memoryModule,
   name: "slowed",
-  description: "memory, slower by RINGBENCH_SLOWDOWN of its time",
+  description: "the memory engine, slowed by the fraction in RINGBENCH_SLOWDOWN",
   open: async (options) => slowed(await memoryModule.open(options), slowdownOf(process.env)),
 };
 
 function slowdownOf({ RINGBENCH_SLOWDOWN = "0" }: NodeJS.ProcessEnv): number {
   const slowdown = Number(RINGBENCH_SLOWDOWN);
   if (slowdown >= 0) return slowdown;
-  throw new RangeError(`RINGBENCH_SLOWDOWN ${RINGBENCH_SLOWDOWN} is no part of a time, as 0.2`);
+  throw new RangeError(
+    `RINGBENCH_SLOWDOWN must be a non-negative number such as 0.2, got ${RINGBENCH_SLOWDOWN}`,
+  );
 }
 
 function slowed(store: Engine, slowdown: number): Engine {

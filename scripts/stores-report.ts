@@ -1,9 +1,11 @@
-// Measures how much of a store's speed is left when ringbench sends the load: the same requests by
-// the bare driver (bare-store.ts) and by `ycsb run` take turns, on servers that are started here.
+// Measures the fraction of a store's throughput that remains when ringbench generates the load. The
+// bare driver (bare-store.ts) and `ycsb run` send the same requests in alternating runs, to servers
+// that this script starts.
 //
-// `npm run -s stores:report` takes ten minutes on an otherwise idle machine. Stores can be chosen:
-// `npm run -s stores:report -- redis etcd postgres cassandra`. With `--seeds 100` before them it
-// judges so many runs of each healthy store at its strongest level instead, and must find nothing.
+// `npm run -s stores:report` takes ten minutes on an otherwise idle machine. To select stores: `npm
+// run -s stores:report -- redis etcd postgres cassandra`. With `--seeds 100` before the stores, it
+// instead checks the consistency of 100 fault-free runs of each store at its strongest level, and
+// must find no violation.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -18,7 +20,7 @@ const BARE = fileURLToPath(new URL("./bare-store.ts", import.meta.url));
 const PAIRS = 5;
 const IN_FLIGHT = 50;
 const RECORDS = 20_000;
-/** A run takes some seconds. */
+/** The operations per run, chosen so that a run takes a few seconds. */
 const OPERATIONS: Readonly<Record<string, number>> = {
   redis: 500_000,
   etcd: 60_000,
@@ -36,7 +38,7 @@ async function outputOf(child: ChildProcess): Promise<string> {
     text += chunk;
   });
   const code = await new Promise((resolve) => child.once("close", resolve));
-  if (code !== 0) throw new Error(`it ended with ${code}: ${child.spawnargs.join(" ")}`);
+  if (code !== 0) throw new Error(`command exited with code ${code}: ${child.spawnargs.join(" ")}`);
   return text;
 }
 
@@ -66,7 +68,7 @@ async function measureBoth(store: string, address: string): Promise<string[]> {
   return [round(median(ours)), round(median(bare)), median(ratios).toFixed(2)];
 }
 
-/** With as many connections as the load has clients, where the drivers have one. */
+/** Runs redis-benchmark, which opens one connection per client; the drivers share a single one. */
 async function redisBenchmark(address: string): Promise<string> {
   const { port } = new URL(address);
   const load = ["-t", "set,get", "-n", "300000", "-r", `${RECORDS}`, "-d", "100", "--csv"];
@@ -75,7 +77,7 @@ async function redisBenchmark(address: string): Promise<string> {
   return `redis-benchmark with ${IN_FLIGHT} connections: SET ${set}, GET ${get}`;
 }
 
-/** As in an experiment file. */
+/** The strongest consistency settings of each store, in the syntax of an experiment file. */
 const STRONGEST: Readonly<Record<string, string>> = {
   redis: "reads: primary, writes: async",
   etcd: "reads: linearizable, writes: quorum",
@@ -83,7 +85,7 @@ const STRONGEST: Readonly<Record<string, string>> = {
   cassandra: "reads: SERIAL, writes: LWT",
 };
 
-/** Returns how many runs broke a promise. */
+/** Returns the number of runs that violated a consistency guarantee. */
 async function judge(store: string, address: string, dir: string, seeds: number): Promise<number> {
   const file = join(dir, "healthy.yaml");
   const sizes = "records: 100, operations: 5000, warmup: 0, value: 20";
@@ -109,7 +111,7 @@ async function report(store: string, seeds: number): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "ringbench-stores-"));
   // PostgreSQL runs as another user.
   chmodSync(dir, 0o711);
-  // Else Cassandra would sync each write, and the disk would be measured.
+  // Otherwise Cassandra would sync each write, and the run would measure the disk.
   const level = store === "cassandra" ? ["--durability", "memory"] : [];
   const words = ["stores", "up", store, ...level, "--dir", join(dir, "data"), "--json"];
   const servers = start(process.execPath, MAIN, ...words);
@@ -122,7 +124,8 @@ async function report(store: string, seeds: number): Promise<void> {
     const { address } = JSON.parse(line);
     if (seeds > 0) {
       console.log(
-        `${store}: ${await judge(store, address, dir, seeds)} of ${seeds} broke a promise`,
+        `${store}: ${await judge(store, address, dir, seeds)} of ` +
+          `${seeds} runs violated a guarantee`,
       );
       return;
     }
@@ -141,5 +144,5 @@ const { values, positionals: asked } = parseArgs({
 });
 const seeds = Number(values.seeds);
 if (seeds === 0)
-  console.log("| store | ringbench, ops/s | bare driver | share |\n|---|---|---|---|");
+  console.log("| store | ringbench, ops/s | bare driver, ops/s | ratio |\n|---|---|---|---|");
 for (const store of asked.length > 0 ? asked : Object.keys(OPERATIONS)) await report(store, seeds);

@@ -1,5 +1,6 @@
-// Prints the time of each test file, and the tier that it belongs to by that time. The input is the
-// JSON report of a full run, or one report for each tier. `--write` updates the list of slow files.
+// Prints the duration of each test file, and the tier (quick or slow) that the duration puts it in.
+// The input is the JSON report of a full run, or one report per tier. `--write` updates the list of
+// slow files.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -14,9 +15,9 @@ function fail(message: string): never {
 }
 
 function readTimes(report: string): FileTime[] {
-  if (!fs.existsSync(report)) fail(`${report} does not exist; write it with \`${MEASURE}\``);
+  if (!fs.existsSync(report)) fail(`${report} does not exist; create it with \`${MEASURE}\``);
   const { fileTimes } = JSON.parse(fs.readFileSync(report, "utf8")) as { fileTimes?: FileTime[] };
-  return fileTimes ?? fail(`${report} has no times of files; write it with \`${MEASURE}\``);
+  return fileTimes ?? fail(`${report} contains no per-file timings; create it with \`${MEASURE}\``);
 }
 
 function formatSeconds(timeMs: number): string {
