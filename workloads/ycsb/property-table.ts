@@ -1,5 +1,5 @@
-// All properties of YCSB's client, measurements and core workload, and those that ringbench adds,
-// each with its default, its valid values, and the reason if it is refused.
+// All properties of YCSB's client, measurements and core workload, and those that ringbench adds.
+// Each has its default and its valid values or, if ringbench does not support it, the reason.
 
 import {
   booleanProperty,
@@ -15,12 +15,13 @@ import { ZERO_PADDING_MAX } from "./key.ts";
 
 const CORE_WORKLOAD = "site.ycsb.workloads.CoreWorkload";
 const TEXT_EXPORTER = "site.ycsb.measurements.exporter.TextMeasurementsExporter";
-/** Older versions of YCSB have their classes in the package com.yahoo.ycsb. */
+/** Lists the exporter classes of a Java package. Older versions of YCSB use com.yahoo.ycsb. */
 const exportersIn = (owner: string) =>
   ["Text", "JSON", "JSONArray"].map(
     (format) => `${owner}.measurements.exporter.${format}MeasurementsExporter`,
   );
-const ONE_HISTOGRAM = "every operation is recorded in an HdrHistogram, and only there";
+const ONE_HISTOGRAM =
+  "latencies are always recorded in an HdrHistogram; other measurement types are not supported";
 
 const YCSB_PROPERTIES = {
   // Data in the store.
@@ -28,12 +29,12 @@ const YCSB_PROPERTIES = {
     CORE_WORKLOAD,
     CORE_WORKLOAD,
     "com.yahoo.ycsb.workloads.CoreWorkload",
-    // The name in go-ycsb's files.
+    // go-ycsb's workload files use this name.
     "core",
   ),
   table: refusedProperty(
     "usertable",
-    "a store here is one table; give another store another folder",
+    "a store holds a single table; use a separate folder for each store",
   ),
   recordcount: integerProperty("0"),
   insertstart: integerProperty("0"),
@@ -87,8 +88,8 @@ const YCSB_PROPERTIES = {
   target: integerProperty("0", 0, INT_MAX),
   maxexecutiontime: integerProperty("0", 0, INT_MAX),
   "spin.sleep": booleanProperty("false"),
-  dotransactions: refusedProperty(undefined, "the verbs load and run choose the phase"),
-  db: refusedProperty(undefined, "the store is chosen with --store, --engine or --cluster"),
+  dotransactions: refusedProperty(undefined, "use the load or run command to select the phase"),
+  db: refusedProperty(undefined, "use --store, --engine or --cluster to select the store"),
   // Output.
   status: booleanProperty("false"),
   "status.interval": integerProperty("10", 1, 86_400),
@@ -117,7 +118,7 @@ const YCSB_PROPERTIES = {
   "measurement.raw.no_summary": refusedProperty("false", ONE_HISTOGRAM),
   "measurement.trackjvm": refusedProperty(
     "false",
-    "there is no JVM; stores report their memory themselves",
+    "there is no JVM; each store reports its own memory usage",
   ),
   reportlatencyforeacherror: refusedProperty(
     "false",
@@ -130,15 +131,17 @@ const YCSB_PROPERTIES = {
 const RINGBENCH_PROPERTIES = {
   /** Seed of all random choices. */
   "ringbench.seed": integerProperty("1"),
-  /** Exponent of zipfian and latest requests; true Zipf law from 1 on. */
+  /** Exponent of the zipfian and latest distributions. A value of 1 or more implies `truezipf`. */
   "ringbench.zipfian.theta": numberProperty("0.99", Number.MIN_VALUE, 100),
   /** Whether zipfian and latest requests follow the true Zipf law over the existing keys. */
   "ringbench.truezipf": booleanProperty("false"),
-  /** Approximate ratio to which values compress; the default is YCSB's own random bytes. */
+  /**
+   * Approximate compressed size as a fraction of the value's size. Default: YCSB's random bytes.
+   */
   "ringbench.compressionratio": numberProperty(undefined, 0, 1),
-  /** Whether an update that follows a read is tried again if another client came between. */
+  /** Whether a read-modify-write is retried if another client wrote the record after the read. */
   "ringbench.compareandset": booleanProperty("false"),
-  /** Seconds after which a record vanishes; 0 for never. */
+  /** Time to live of a record in seconds; 0 disables expiry. */
   "ringbench.expireseconds": integerProperty("0", 0, INT_MAX),
 } satisfies Record<string, PropertySpec>;
 

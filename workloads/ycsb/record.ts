@@ -51,7 +51,8 @@ export class RecordLayout {
 
   /** Creates a record. Throws WORKLOAD_RECORD if the number or the lengths of fields do not fit. */
   encode(fields: readonly Uint8Array[]): Uint8Array {
-    if (fields.length !== this.fieldCount) throw this.mismatch(`${fields.length} fields`);
+    if (fields.length !== this.fieldCount)
+      throw this.mismatch(`a record with ${fields.length} fields`);
     let end = this.headerBytes;
     for (const field of fields) end += this.checkedLength(field.length);
     const record = new Uint8Array(end);
@@ -65,7 +66,8 @@ export class RecordLayout {
   }
 
   /**
-   * A view of field `field`, 0 <= field < fieldCount. Throws WORKLOAD_RECORD for another layout.
+   * Returns a view of field `field`, 0 <= field < fieldCount. Throws WORKLOAD_RECORD if `record`
+   * has a different layout.
    */
   field(record: Uint8Array, field: number): Uint8Array {
     this.checkLayout(record);
@@ -131,8 +133,8 @@ export class RecordLayout {
     const longest = `${this.fieldCount} fields of ${this.constant ? "" : "up to "}`;
     return new WorkloadError(
       "WORKLOAD_RECORD",
-      `${what} does not fit ${longest}${this.fieldLengthMaxBytes} bytes: ` +
-        "the store was loaded with other properties, or is damaged",
+      `${what} does not match the layout of ${longest}${this.fieldLengthMaxBytes} bytes: the ` +
+        "store was loaded with different properties, or is damaged",
     );
   }
 }

@@ -2,10 +2,11 @@
 //
 // - uniform, hotspot, sequential: over insertStart .. insertStart + insertCount - 1.
 // - zipfian: scrambled over insertStart .. insertStart + insertCount + twice the expected inserts,
-//   both inclusive. That is one key more than exists, and room for inserts, so that popular keys
-//   stay the same while the range grows. Keys not yet acknowledged are drawn again.
-// - latest: back from the last acknowledged key.
-// - exponential: back from the last acknowledged key, drawn again below 0.
+//   both inclusive. The range has one key more than exists, plus headroom for inserts, so that
+//   popular keys stay the same while records are added. A draw of an unacknowledged key is
+//   repeated.
+// - latest: a zipfian distance back from the last acknowledged key.
+// - exponential: an exponential distance back from that key; a negative result is drawn again.
 //
 // With trueZipf, zipfian ranks follow the true Zipf law over existing and expected keys, scattered
 // by a permutation instead of a hash, so that no two ranks share a key.
@@ -24,10 +25,13 @@ import { Scrambled, TrueZipf, Zipfian, ZipfianShape } from "../generators/zipfia
 import type { Random } from "../random.ts";
 import type { CoreSettings } from "./core-settings.ts";
 
-/** Room for inserts in YCSB, as a multiple of the expected number. */
+/** The headroom that YCSB reserves for inserts, as a multiple of their expected number. */
 const INSERT_ROOM = 2;
 
-/** State that the clients of a workload share: position in a sequence, growth of a shape. */
+/**
+ * Creates the key generators of a workload and holds the state that its clients share: the position
+ * of the sequential generator, and the zipfian parameters of `latest`, which grow with the inserts.
+ */
 export class RequestKeys {
   private readonly settings: CoreSettings;
   private readonly counter: AcknowledgedCounter;
@@ -44,7 +48,7 @@ export class RequestKeys {
     }
   }
 
-  /** Draws key numbers for one client, all of them acknowledged. */
+  /** Creates the key number generator of one client. It only returns acknowledged keys. */
   generator(random: Random): IntegerGenerator {
     const settings = this.settings;
     const min = settings.insertStart;
@@ -108,7 +112,7 @@ class AtMostLast implements IntegerGenerator {
   }
 }
 
-/** Counts back from the last acknowledged key; repeats the draw below 0. */
+/** Counts back from the last acknowledged key, and draws again if the result is negative. */
 class BackFromLast implements IntegerGenerator {
   private readonly counter: AcknowledgedCounter;
   private readonly back: IntegerGenerator;
@@ -147,7 +151,8 @@ class Scattered implements IntegerGenerator {
 const ACKNOWLEDGED_WINDOW = 2 ** 20;
 
 /**
- * Assigns key numbers to inserts, and tracks up to which number all are acknowledged.
+ * Assigns key numbers to inserts, and tracks the highest number up to which all inserts are
+ * acknowledged. Invariants:
  *
  *  I1. start - 1 <= lastValue < next key number to assign; lastValue never decreases.
  *  I2. Every number up to lastValue is acknowledged (or below start); lastValue + 1 is not.
@@ -167,7 +172,7 @@ export class AcknowledgedCounter {
     this.upcoming = start;
   }
 
-  /** Largest number up to which all are acknowledged. */
+  /** The highest number up to which all inserts are acknowledged. */
   get lastValue(): number {
     return this.limit;
   }
@@ -178,8 +183,8 @@ export class AcknowledgedCounter {
   }
 
   /**
-   * Marks a number as acknowledged; numbers below `start` are ignored. Throws WORKLOAD_WINDOW_FULL,
-   * without a change, if the oldest unacknowledged number is a whole window behind.
+   * Marks a number as acknowledged; numbers below `start` are ignored. Throws WORKLOAD_WINDOW_FULL
+   * and changes nothing if the oldest unacknowledged number is a full window behind.
    */
   acknowledge(value: number): void {
     if (value < this.start) return;
@@ -189,8 +194,8 @@ export class AcknowledgedCounter {
     if (value > this.limit + ACKNOWLEDGED_WINDOW) {
       throw new WorkloadError(
         "WORKLOAD_WINDOW_FULL",
-        `insert ${value} was acknowledged while ${this.limit + 1} still is not: ` +
-          `at most ${ACKNOWLEDGED_WINDOW} inserts can be outstanding`,
+        `insert ${value} was acknowledged while insert ${this.limit + 1} is still ` +
+          `outstanding: at most ${ACKNOWLEDGED_WINDOW} inserts can be outstanding`,
       );
     }
     this.window[value % ACKNOWLEDGED_WINDOW] = 1;

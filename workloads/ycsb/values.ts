@@ -1,8 +1,8 @@
 // The values that clients write: records and single fields.
 //
 // There are three sources. With fields of constant length, values are views into a prepared pool of
-// random bytes at one of 16,384 places, without copying or allocation. With varying lengths, each
-// field is copied from a random place of the pool into a buffer. With dataintegrity, every byte is
+// random bytes at one of 16,384 offsets, without copying or allocation. With varying lengths, each
+// field is copied from a random offset in the pool into a buffer. With dataintegrity, every byte is
 // derived from the key.
 
 import { compressiblePool, poolViews, Scratch, ycsbPool } from "../buffers.ts";
@@ -17,28 +17,29 @@ import { Random } from "../random.ts";
 import type { CoreSettings } from "./core-settings.ts";
 import type { RecordLayout } from "./record.ts";
 
-/** Number of places in a pool at which whole values start; a power of two. */
+/** Number of offsets in a pool at which a value can start; a power of two. */
 const VIEW_COUNT = 16_384;
 
 /** Number of characters that YCSB derives from one random integer. */
 const YCSB_GROUP_BYTES = 6;
 
-/** Values for one client, each valid until its next call. */
+/** Produces the values of one client. Each value is valid until the next call. */
 export interface ValueSource {
-  /** Returns a whole record. */
+  /** Returns a complete record. */
   record(key: Uint8Array): Uint8Array;
   /** Returns the bytes of one field. */
   field(key: Uint8Array, field: number): Uint8Array;
 }
 
-/** The values made last, and what they were made from. */
+/** The most recently created values, with a cache key built from their parameters. */
 let latest: { readonly made: string; readonly values: ConstantValues } | undefined;
 
 /** Pools and views of a workload with fields of constant length, shared by its clients. */
 export class ConstantValues {
   /**
-   * A suite runs many workloads of one seed and layout in a row, and filling a pool takes longer
-   * than a short run: they share one.
+   * Returns the cached values if the parameters match the previous call. A suite runs many
+   * workloads with the same seed and layout in a row, and filling a pool takes longer than a short
+   * run.
    */
   static of(seed: number, layout: RecordLayout, ratio: number | undefined): ConstantValues {
     const made = [seed, layout.fieldLengthMaxBytes, layout.recordBytesMax, ratio].join(" ");
@@ -171,7 +172,7 @@ class VaryingSource implements ValueSource {
   }
 }
 
-/** Generator of field lengths in bytes. */
+/** Creates the generator of field lengths, in bytes. */
 function fieldLengths(
   random: Random,
   settings: CoreSettings,
@@ -225,8 +226,9 @@ const ZERO = 48;
  * derived from key and field name:
  *
  *  1. Start with key, ":" and field name.
- *  2. While shorter than `length`, append ":", then in decimal the hash of all so far, that ":"
- *     included, as Java's String.hashCode computes it: h = 31 h + character, modulo 2^32, signed.
+ *  2. While shorter than `length`, append ":", then in decimal the hash of the text so far, that
+ *     ":" included, as Java's String.hashCode computes it: h = 31 h + character, modulo 2^32,
+ *     signed.
  *  3. Cut to `length`.
  *
  * Such values reveal corruption and loss, but neither stale reads nor lost updates, since an update
